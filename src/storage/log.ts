@@ -2,6 +2,7 @@ import type { Anchor } from '../base/anchor.ts';
 import { assert } from '../base/assert.ts';
 import { equalBytes, viewOf } from '../base/bytes.ts';
 import { LOG_BODY_BYTES_MAX } from '../base/limits.ts';
+import { TAGGED_KIND } from '../base/tagged-kind.ts';
 import { type DiskFile, isDiskError } from '../io/disk.ts';
 import { withoutFirst, writeZeros, ZEROS } from './files.ts';
 import {
@@ -22,10 +23,12 @@ import {
 import { encodeHeader, headerOffset, RECORD_HEADER_BYTES } from './record.ts';
 import {
   emptySegment,
+  encodeSegmentHeader,
   forgetRecords,
   noteRecord,
   SEGMENT_HEADER_BYTES,
   type Segment,
+  TAGGED_SEGMENT_VERSION,
 } from './segment.ts';
 import { findSegment } from './segments.ts';
 import type { LogStart } from './superblock.ts';
@@ -64,6 +67,8 @@ export class LogWriter {
   private readonly reader: LogReader;
   private current: Segment;
   private file: DiskFile;
+  /** The file whose header this writer has last given `TAGGED_SEGMENT_VERSION`. */
+  private taggedFile: DiskFile | null = null;
   private failure: Error | null = null;
   /** The last entry that has been written. */
   private last: Anchor;
@@ -213,6 +218,10 @@ export class LogWriter {
       const offset = headerOffset(end);
       const entryEnd = offset + RECORD_HEADER_BYTES + entry.body.length;
       if (entryEnd > current.bytes) break;
+      if (entry.kind === TAGGED_KIND && this.file !== this.taggedFile) {
+        this.gatherSegmentHeader();
+        return true;
+      }
       if (offset > end) this.buffers.push(ZEROS.subarray(0, offset - end));
       this.buffers.push(this.header(index, offset, start), entry.body);
       end = entryEnd;
@@ -221,6 +230,20 @@ export class LogWriter {
     this.writeAt = start;
     this.bytesLeft = end - start;
     return index > this.durable;
+  }
+
+  /**
+   * Prepares a write that only raises the segment's version. Versions that cannot hash a tagged
+   * record then refuse the file. Their `check --accept-loss` would otherwise truncate it.
+   */
+  private gatherSegmentHeader(): void {
+    const { checksums, clusterId } = this.options;
+    const { sequence } = this.current;
+    this.buffers = [encodeSegmentHeader(checksums, sequence, clusterId, TAGGED_SEGMENT_VERSION)];
+    this.upTo = this.durable;
+    this.writeAt = 0;
+    this.bytesLeft = SEGMENT_HEADER_BYTES;
+    this.taggedFile = this.file;
   }
 
   private header(index: number, offset: number, writeOffset: number): Uint8Array {

@@ -21,6 +21,8 @@ export const SEGMENT_BYTES_FIRST = 262_144;
 export const SEGMENT_EXTENSION = '.qlog';
 const MAGIC = 0x514c4f47;
 const VERSION = 1;
+/** The same layout, but records may be of `TAGGED_KIND`. */
+export const TAGGED_SEGMENT_VERSION = 2;
 
 /** A segment's metadata in memory. */
 export interface Segment {
@@ -75,11 +77,12 @@ export function encodeSegmentHeader(
   checksums: Checksums,
   sequence: number,
   clusterId: Uint8Array,
+  version: number = VERSION,
 ): Uint8Array {
   const bytes = new Uint8Array(SEGMENT_HEADER_BYTES);
   const view = viewOf(bytes);
   view.setUint32(4, MAGIC);
-  view.setUint32(8, VERSION);
+  view.setUint32(8, version);
   setU64(view, 12, sequence);
   bytes.set(clusterId, 20);
   view.setUint32(0, checksums.crc32(bytes, 4, SEGMENT_HEADER_BYTES, 0));
@@ -88,7 +91,7 @@ export function encodeSegmentHeader(
 
 /**
  * Returns the problem with the header, or null. A segment is renamed into place only after it is
- * synced, so a bad header is corruption and never the result of a crash.
+ * synced, and a sector is rewritten atomically, so a bad header is never the result of a crash.
  */
 export function checkSegmentHeader(
   checksums: Checksums,
@@ -104,8 +107,9 @@ export function checkSegmentHeader(
   if (view.getUint32(4) !== MAGIC || view.getUint32(0) !== crc) {
     return damage('the segment header is corrupt');
   }
-  if (view.getUint32(8) !== VERSION) {
-    const what = `the file was written by a later version of Quoll (format ${view.getUint32(8)})`;
+  const version = view.getUint32(8);
+  if (version !== VERSION && version !== TAGGED_SEGMENT_VERSION) {
+    const what = `the file was written by a later version of Quoll (format ${version})`;
     return new StorageError('version', path, 8, -1, what);
   }
   if (!equalBytes(bytes, 20, clusterId, 0, 16)) {

@@ -4,14 +4,15 @@ import assert from 'node:assert/strict';
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { crc32 } from 'node:zlib';
-import { scratchDirectory } from '../lib/builds.mjs';
+import { buildRelease, scratchDirectory } from '../lib/builds.mjs';
 import { quoll, runQuoll } from '../lib/commands.mjs';
 import { Ensemble } from '../lib/ensemble.mjs';
 import { removeOnSuccess, test } from '../lib/testing.mjs';
 import { eventually } from '../lib/waiting.mjs';
 import { Connection } from '../lib/wire.mjs';
 
-const OLD = { kind: 'released-5398134a' };
+const COMMIT = '5398134a';
+const OLD = { kind: `released-${COMMIT}` };
 const [OBSERVER, DYNAMIC] = [4, 5];
 const dataOf = (path) => path.padEnd(100_000, path);
 
@@ -47,7 +48,10 @@ test('large writes pass through an upgrade', { timeout: 600_000 }, async () => {
   await ensemble.kill(2);
   const before = segmentsOf(ensemble.member(2));
   await expectTooOld(ensemble, 2);
+  const truncate = ['check', '--accept-loss', ensemble.member(2).dataDirectory];
+  const { stderr } = await runQuoll(truncate, { binary: buildRelease(COMMIT).binary });
   assert.deepEqual(segmentsOf(ensemble.member(2)), before);
+  assert.match(stderr, /written by a later version/);
 
   await ensemble.startAll([2, OBSERVER, DYNAMIC]);
   await create(ensemble, '/upgraded');
@@ -92,7 +96,7 @@ async function expectEverywhere(ensemble, paths) {
 async function expectTooOld(ensemble, id) {
   await ensemble.start(id, { ...OLD, wait: false });
   assert.equal(await ensemble.ended(id, 30_000), 'code 3');
-  assert.match(ensemble.member(id).log, /this replica is too old/);
+  assert.match(ensemble.member(id).log, /this replica is too old|written by a later version/);
 }
 
 function segmentsOf({ dataDirectory }) {
