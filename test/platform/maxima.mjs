@@ -137,7 +137,7 @@ const checks = {
       quoll(['tenants', ...args, ...at(VOTER), '--auth', 'digest:super:admin']);
     writeFileSync(file('policy.yaml'), 'paths:\n  /ttl: { protect: true }\n');
     const isCurrent = async () =>
-      /quoll_feature_level\t5/.test(await fourLetterWord(ensemble.port(VOTER), 'mntr'));
+      /quoll_feature_level\t6/.test(await fourLetterWord(ensemble.port(VOTER), 'mntr'));
     await eventually('the feature level has risen', isCurrent, 60_000);
     await tenants('apply', file('policy.yaml'), '--yes');
     const [version] = /0x[\da-f]{14}/.exec(await tenants('show'));
