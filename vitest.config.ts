@@ -42,7 +42,7 @@ const SEEDED = [
 const SERVERS = [
   'src/runtime/{deployments,ensemble-keys,gossip,honoured-keys,join}.test.ts',
   'src/runtime/{port-mapping,quorum-security,read-only}.test.ts',
-  'src/{client/members,client/resilience,datadir/rescue,recipes/leaks}.test.ts',
+  'src/{client/server-list-updater,client/resilience,datadir/rescue,recipes/leaks}.test.ts',
   'src/recipes/contract-refusals.test.ts',
 ];
 

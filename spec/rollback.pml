@@ -131,7 +131,7 @@ inline noteLog(x, l) {
 }
 
 /* PostRollbackBallots.note: the voter must hear from the candidate before its election. The code
-   infers that from the rounds in messages, which only fresh-ballots.test.ts checks. */
+   infers that from the rounds in messages, which only post-rollback-ballots.test.ts checks. */
 inline noteElection(l) {
   isFresh[l] = isMarked && isChecked(l);
   noteLog(l, l)

@@ -8,7 +8,7 @@ import { Writer } from '../../src/base/writer.ts';
 import { SimClock } from '../../src/io/memory/clock.ts';
 import { SubtreeUseRecorder } from '../../src/server/policy/use-record.ts';
 import { Identities } from '../../src/state/identities.ts';
-import type { ReadCaller } from '../../src/state/query.ts';
+import type { ReadCaller } from '../../src/state/state-reader.ts';
 import { Harness } from '../../src/state/testing/harness.ts';
 
 const READS = 1_000;

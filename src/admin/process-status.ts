@@ -31,7 +31,7 @@ import { LatencyHistograms } from './metrics/latencies.ts';
 import type { OperatorActions } from './operator-actions.ts';
 import { type ReplicaFacts, replicaFacts } from './replica-facts.ts';
 import type { StopVerdict } from './safe-to-stop.ts';
-import type { SequenceOverflowMonitor } from './sequence-counters.ts';
+import type { SequenceOverflowMonitor } from './sequence-overflow-monitor.ts';
 import { ServiceStateLogger } from './service-log.ts';
 import {
   type Controls,

@@ -12,6 +12,7 @@ import { GENESIS_HASH } from '../storage/record.ts';
 import { readSnapshotInfo } from '../storage/snapshot-file.ts';
 import { readSlices } from '../storage/snapshot-reader.ts';
 import type { LogEntry } from '../storage/types.ts';
+import { ArchivedSnapshot } from './archived-snapshot.ts';
 import type { ArchivedHistory } from './history.ts';
 import type { ArchivedDigest, LogObjectContent } from './log-object.ts';
 import { selectLogs } from './log-selection.ts';
@@ -19,7 +20,6 @@ import { streamLogs } from './log-stream.ts';
 import { type IndexObject, pointOf, samePoint } from './names.ts';
 import type { ArchiveObjects } from './objects.ts';
 import { type Base, breakText, type Range, type RestorePoint } from './ranges.ts';
-import { ArchivedSnapshot } from './snapshot-parts.ts';
 
 /** The archived entries after a slot follow another hash than the reader has at that slot. */
 export class BrokenChainError extends StorageError {

@@ -2,10 +2,10 @@ import { setImmediate } from 'node:timers/promises';
 import { Command, CommanderError } from 'commander';
 import { withoutPasswords } from '../subtree/digest.ts';
 import { keepOwnership } from './data-files/ownership.ts';
-import { SuggestedCommandRewriter } from './defaults/printed-commands.ts';
+import { SuggestedCommandRewriter } from './defaults/suggested-command-rewriter.ts';
 import { CommandError, ExitCode, explain } from './exit-code.ts';
 import { interruption } from './interruption.ts';
-import { JsonErrorReporter } from './json-failures.ts';
+import { JsonErrorReporter } from './json-error-reporter.ts';
 import { interruptedError } from './signals.ts';
 import { printFailure, type Terminal } from './terminal.ts';
 

@@ -1,6 +1,6 @@
 import { utf8Encode } from '../base/utf8.ts';
 import type { Peer } from '../io/network.ts';
-import type { SessionDriver } from './engine.ts';
+import type { SessionDriver } from './session-driver.ts';
 
 const ANSWER_MS_MAX = 2_000;
 /** Enough for `mbrs` with a thousand members. A longer reply is cut off. */

@@ -3,8 +3,8 @@ import { Writer } from '../base/writer.ts';
 import { Err } from '../protocol/constants.ts';
 import { tooLong } from './call-errors.ts';
 import type { As, Encodable } from './data.ts';
-import type { CallOptions, SessionDriver } from './engine.ts';
 import { errorOf } from './errors.ts';
+import type { CallOptions, SessionDriver } from './session-driver.ts';
 import { unlessAborted, within } from './within.ts';
 
 /**

@@ -2,7 +2,7 @@ import type { Prng } from '../base/prng.ts';
 import type { Peer } from '../io/network.ts';
 import { type Answer, ask } from './ask.ts';
 import { isAmong } from './core/hosts.ts';
-import type { SessionDriver } from './engine.ts';
+import type { SessionDriver } from './session-driver.ts';
 
 /** How to choose among servers; see `FollowOptions`. */
 export type ServerChoice = 'any' | 'nearest' | 'leastLoaded';

@@ -2,7 +2,6 @@ import { CLIENT_LOSSES_MAX } from '../base/limits.ts';
 import { Op } from '../protocol/constants.ts';
 import { hasKeeperFlag, KeeperFlag, KeeperPath } from '../protocol/keeper.ts';
 import { Call } from './core/call.ts';
-import type { CallOptions, SessionDriver } from './engine.ts';
 import {
   ConnectionLossError,
   errorOf,
@@ -11,6 +10,7 @@ import {
   ZooKeeperError,
 } from './errors.ts';
 import { readStat } from './reply.ts';
+import type { CallOptions, SessionDriver } from './session-driver.ts';
 
 export type Feature = keyof typeof KeeperFlag;
 

@@ -4,11 +4,11 @@ import { Err, Op } from '../protocol/constants.ts';
 import { DATA_RULES } from './call-rules.ts';
 import { Call } from './core/call.ts';
 import type { As, Decoded } from './data.ts';
-import type { CallOptions, SessionDriver } from './engine.ts';
 import { errorOf, type ZooKeeperError } from './errors.ts';
 import { appendPart, bodyOf, nameOf, readHeader } from './multi.ts';
 import { checkOptions } from './options.ts';
 import { type NodeData, readNames, readNodeData } from './reply.ts';
+import type { CallOptions, SessionDriver } from './session-driver.ts';
 
 /** The result of one read: its value, or why there is none. */
 export type ReadResult<T> =

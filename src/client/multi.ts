@@ -10,11 +10,11 @@ import { CREATE_RULES, SET_DATA_RULES, VERSION_RULES } from './call-rules.ts';
 import { Call, type Decode } from './core/call.ts';
 import { encodeBody } from './core/request.ts';
 import { type As, type Encodable, encodeData } from './data.ts';
-import type { CallOptions, SessionDriver } from './engine.ts';
 import { errorOf } from './errors.ts';
 import { type NodeOptions, newCreate } from './node-options.ts';
 import { checkOptions } from './options.ts';
 import { nothing, readPath, readPathOfCreated, readStat } from './reply.ts';
+import type { CallOptions, SessionDriver } from './session-driver.ts';
 
 export interface MultiVersion {
   /** The version that the znode must have. Default: any. */

@@ -9,10 +9,10 @@ import { Client } from './client.ts';
 import { parseConnectString } from './connect-string.ts';
 import type { SaslMechanism } from './core/authentication.ts';
 import { ClientSession } from './core/session.ts';
-import { SessionDriver } from './engine.ts';
 import { ClientLog, LOGGER_RULE, type Logger } from './log.ts';
 import { credentialCall } from './operations.ts';
 import { checkOptions, type Given, Option, type Rules, satisfying } from './options.ts';
+import { SessionDriver } from './session-driver.ts';
 
 export interface Credential {
   readonly scheme: string;

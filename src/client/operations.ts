@@ -19,7 +19,6 @@ import {
 import { Call } from './core/call.ts';
 import type { WatchEvent, WatchKind, WatchTarget } from './core/watch-table.ts';
 import { type As, type Decoded, encodeData } from './data.ts';
-import type { SessionDriver } from './engine.ts';
 import { errorOf, MarshallingError, NoWatcherError, OperationTimeoutError } from './errors.ts';
 import { Multi } from './multi.ts';
 import { MultiRead } from './multi-read.ts';
@@ -47,6 +46,7 @@ import {
   readPaths,
   readStat,
 } from './reply.ts';
+import type { SessionDriver } from './session-driver.ts';
 import { warnOfRefusal } from './warnings.ts';
 import { Watch, type Watcher, WatchQueue } from './watch.ts';
 import { restoreWidestWatch } from './watch-overlap.ts';

@@ -3,11 +3,11 @@ import { Op } from '../protocol/constants.ts';
 import { QUOTA_RULES } from './call-rules.ts';
 import { Call, type Decode } from './core/call.ts';
 import { absolutePath } from './core/request.ts';
-import type { CallOptions, SessionDriver } from './engine.ts';
 import { NodeExistsError, NoNodeError, NotEmptyError } from './errors.ts';
 import { newCreate } from './node-options.ts';
 import { checkOptions } from './options.ts';
 import { type NodeData, nothing, readNodeData, readStat } from './reply.ts';
+import type { CallOptions, SessionDriver } from './session-driver.ts';
 
 /**
  * The limits of a subtree, in znodes (its root included) and bytes of data. The server logs when a

@@ -1,7 +1,7 @@
 import { AddWatchMode, Op } from '../protocol/constants.ts';
 import { Call } from './core/call.ts';
-import type { SessionDriver } from './engine.ts';
 import { nothing } from './reply.ts';
+import type { SessionDriver } from './session-driver.ts';
 import { isConnectionError, warnOfRetry } from './warnings.ts';
 
 const RETRY_MS = 1_000;

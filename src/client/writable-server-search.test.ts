@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import type { SessionDriver } from './engine.ts';
+import type { SessionDriver } from './session-driver.ts';
 import { WritableServerSearch } from './writable-server-search.ts';
 
 it('the search for a writable server leaves no timer behind', () => {

@@ -1,7 +1,7 @@
 import { Backoff } from '../base/backoff.ts';
 import type { Peer } from '../io/network.ts';
 import { ask } from './ask.ts';
-import type { SessionDriver } from './engine.ts';
+import type { SessionDriver } from './session-driver.ts';
 
 const EVERY_MIN_MS = 1_000;
 const EVERY_MAX_MS = 60_000;

@@ -3,9 +3,9 @@ import { DecodeError, type Reader } from '../base/reader.ts';
 import type { Clock } from '../io/clock.ts';
 import type { Peer } from '../io/network.ts';
 import type { ProbeSender } from './reconciler/probe.ts';
-import { PeerRpcClient, type RpcResult } from './transport/ask.ts';
 import { type FrameHandler, type FrameStream, FrameType } from './transport/frames.ts';
 import { type Greeting, Purpose } from './transport/hello.ts';
+import { PeerRpcClient, type RpcResult } from './transport/peer-rpc-client.ts';
 
 /** A question may take a second of measuring. */
 const TIMEOUT_MS = 3_000;

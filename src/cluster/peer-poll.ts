@@ -6,10 +6,10 @@ import { type BootstrapNote, decodeNote } from './bootstrap/note.ts';
 import { type PeerHistory, requestEntries, takePeerHistory } from './catch-up/incoming-transfer.ts';
 import { type LineageNote, takeNote } from './lineage/note.ts';
 import { decodeProbeReply, type ProbeReply } from './reconciler/probe.ts';
-import { PeerRpcClient, type RpcRequest } from './transport/ask.ts';
 import { FrameType } from './transport/frames.ts';
 import { type Hello, Purpose } from './transport/hello.ts';
 import type { PeerIo } from './transport/listener.ts';
+import { PeerRpcClient, type RpcRequest } from './transport/peer-rpc-client.ts';
 import type { PeerAddress } from './transport/peers.ts';
 
 /** Released versions answer these questions. */

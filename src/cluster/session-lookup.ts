@@ -5,10 +5,10 @@ import type { Writer } from '../base/writer.ts';
 import type { Clock } from '../io/clock.ts';
 import type { Peer } from '../io/network.ts';
 import type { SessionId } from '../replica/sessions/session-ids.ts';
-import { PeerRpcClient, type RpcRequest } from './transport/ask.ts';
 import { type FrameHandler, type FrameStream, FrameType } from './transport/frames.ts';
 import { Purpose } from './transport/hello.ts';
 import type { PeerIo, PeerListener } from './transport/listener.ts';
+import { PeerRpcClient, type RpcRequest } from './transport/peer-rpc-client.ts';
 import type { PeerAddress } from './transport/peers.ts';
 
 const TIMEOUT_MS = 2_000;

@@ -14,7 +14,6 @@ export type { SaslExchange, SaslMechanism } from '../client/core/authentication.
 export type { SessionState } from '../client/core/deliveries.ts';
 export type { WatchEvent, WatchEventType } from '../client/core/watch-table.ts';
 export { type As, type Codec, type Decoded, type Encodable, json } from '../client/data.ts';
-export type { CallOptions } from '../client/engine.ts';
 export {
   AuthFailedError,
   BadArgumentsError,
@@ -48,7 +47,6 @@ export type { ListenOptions } from '../client/listeners.ts';
 export type { ChildrenWithData } from '../client/listing.ts';
 export type { Logger } from '../client/log.ts';
 export type { MemberServer } from '../client/member-list.ts';
-export type { FollowOptions } from '../client/members.ts';
 export type { Multi, MultiCreated, MultiVersion } from '../client/multi.ts';
 export type { MultiRead, ReadResult } from '../client/multi-read.ts';
 export type { NodeOptions } from '../client/node-options.ts';
@@ -72,6 +70,8 @@ export type {
 export type { Quota, QuotaLimits } from '../client/quota.ts';
 export type { CreatedNode, NodeAcl, NodeChildren, NodeData } from '../client/reply.ts';
 export { type DigestMd5Options, digestMd5 } from '../client/sasl.ts';
+export type { FollowOptions } from '../client/server-list-updater.ts';
+export type { CallOptions } from '../client/session-driver.ts';
 export type { StateChange } from '../client/state-change.ts';
 export type { CreateRecursiveOptions } from '../client/tree.ts';
 export { Watch, type Watcher, WatchQueue } from '../client/watch.ts';
@@ -140,7 +140,8 @@ export {
 } from '../recipes/discovery/strategies.ts';
 export { LeaderLatch } from '../recipes/elections/leader-latch.ts';
 export { LeaderSelector } from '../recipes/elections/leader-selector.ts';
-export type { Grant, Holding } from '../recipes/locks/grant.ts';
+export type { Grant, Holding } from '../recipes/locks/held-node.ts';
+export type { WriteGrant } from '../recipes/locks/held-write-node.ts';
 export type { Lock } from '../recipes/locks/lock.ts';
 export { type LockOptions, Mutex } from '../recipes/locks/mutex.ts';
 export type { Participant } from '../recipes/locks/participants.ts';
@@ -148,7 +149,6 @@ export { ReadWriteLock } from '../recipes/locks/read-write-lock.ts';
 export { ReentrantMutex } from '../recipes/locks/reentrant-mutex.ts';
 export { type LeaseCount, Semaphore } from '../recipes/locks/semaphore.ts';
 export { LockLostError } from '../recipes/locks/session-guard.ts';
-export type { WriteGrant } from '../recipes/locks/write-grant.ts';
 export { Cluster, type ClusterMember, type JoinOptions } from '../recipes/membership/cluster.ts';
 export { Group, type GroupOptions, type Member } from '../recipes/membership/group.ts';
 export {
@@ -161,8 +161,8 @@ export {
   type PartitionAssignmentOptions,
   type PartitionOwner,
 } from '../recipes/partitions/partition-assignment.ts';
-export type { PartitionMember } from '../recipes/partitions/partition-member.ts';
 export type { Partitions } from '../recipes/partitions/partition-plan.ts';
+export type { PartitionMember } from '../recipes/partitions/plan-follower.ts';
 export { DelayQueue } from '../recipes/queues/delay-queue.ts';
 export { PriorityQueue } from '../recipes/queues/priority-queue.ts';
 export { Queue } from '../recipes/queues/queue.ts';

@@ -1,7 +1,7 @@
 // Requests whose znode is not what the caller takes it for: created again, or half-loaded.
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { RECHECK_MS } from '../admin/http/api/same-znode.ts';
+import { RECHECK_MS } from '../admin/http/api/expected-znode.ts';
 import { InProcessSession } from '../admin/http/session.ts';
 import { Op } from '../protocol/constants.ts';
 import { GuardAction } from '../protocol/exact.ts';

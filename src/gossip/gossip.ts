@@ -1,7 +1,7 @@
 import type { Anchor } from '../base/anchor.ts';
+import { AntiEntropy } from './anti-entropy.ts';
 import { type GossipCounters, GossipState } from './core.ts';
 import type { BroadcastEntry } from './entry.ts';
-import { AntiEntropy } from './exchanges.ts';
 import { FailureDetector } from './failure-detector.ts';
 import type { GossipMember, MemberId, Meta } from './member.ts';
 import { MembershipUpdater } from './membership.ts';

@@ -10,7 +10,7 @@ import { Op } from '../protocol/constants.ts';
 import type { Acl } from '../state/acl.ts';
 import { Harness } from '../state/testing/harness.ts';
 import { ChangeBuffer } from './change-buffer.ts';
-import { SubscriptionScope } from './selection.ts';
+import { SubscriptionScope } from './subscription-scope.ts';
 import { Subscriptions } from './subscriptions.ts';
 import { ResumableTreeWalk } from './walk.ts';
 

@@ -3,10 +3,10 @@ import { type ChangeType, changeTypeOf } from '../protocol/change-pages.ts';
 import { Scope } from '../protocol/changes.ts';
 import { decodeRecord } from '../protocol/codec.ts';
 import type { Stat } from '../protocol/records.ts';
+import type { AclReader, ChangeAclFilter } from './change-acl-filter.ts';
 import type { ChangeBuffer } from './change-buffer.ts';
 import { NO_EFFECT, type RecordView, STAT_AT } from './record.ts';
-import { SubscriptionScope } from './selection.ts';
-import type { AclReader, ChangeAclFilter } from './visibility.ts';
+import { SubscriptionScope } from './subscription-scope.ts';
 
 export interface RecentChange {
   readonly type: ChangeType;

@@ -1,8 +1,8 @@
 import { utf8Decode } from '../base/utf8.ts';
 import type { ChangeBuffer } from './change-buffer.ts';
 import { NO_EFFECT, type RecordView } from './record.ts';
-import type { SubscriptionScope } from './selection.ts';
 import type { Subscription } from './subscription.ts';
+import type { SubscriptionScope } from './subscription-scope.ts';
 
 const SLASH = 0x2f;
 

@@ -5,11 +5,11 @@ import type { Acl } from '../state/acl.ts';
 import type { Tenant } from '../state/policy/policy.ts';
 import { SEE } from '../state/policy/trie-node.ts';
 import type { Row } from '../state/tree/layout.ts';
+import type { AclReader, ChangeAclFilter } from './change-acl-filter.ts';
 import type { ChangeBuffer } from './change-buffer.ts';
 import type { ChangePageWriter, DetailsWriter, PageOutput } from './page-writer.ts';
 import { NO_EFFECT, type RecordView } from './record.ts';
-import type { SubscriptionScope } from './selection.ts';
-import type { AclReader, ChangeAclFilter } from './visibility.ts';
+import type { SubscriptionScope } from './subscription-scope.ts';
 import type { ResumableTreeWalk } from './walk.ts';
 
 /** Looking at a record or a znode takes about as long as sending this many bytes. */

@@ -12,7 +12,7 @@ import type { Acl } from '../state/acl.ts';
 import { copyBySnapshot, Harness } from '../state/testing/harness.ts';
 import { ChangeBuffer } from './change-buffer.ts';
 import { recentChanges } from './recent.ts';
-import { SubscriptionScope } from './selection.ts';
+import { SubscriptionScope } from './subscription-scope.ts';
 import { Subscriptions } from './subscriptions.ts';
 
 const OPEN = [{ perms: 31, scheme: 'world', id: 'anyone' }];

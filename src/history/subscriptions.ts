@@ -3,6 +3,7 @@ import type { Clock } from '../io/clock.ts';
 import { startTask } from '../io/scheduler.ts';
 import { PositionErr, type StreamPosition } from '../protocol/changes.ts';
 import { Err } from '../protocol/constants.ts';
+import { ChangeAclFilter } from './change-acl-filter.ts';
 import type { ChangeBuffer } from './change-buffer.ts';
 import { ChangePageWriter } from './page-writer.ts';
 import {
@@ -13,7 +14,6 @@ import {
   type SubscriptionOptions,
 } from './subscription.ts';
 import { SubscriptionIndex } from './subscription-index.ts';
-import { ChangeAclFilter } from './visibility.ts';
 import { ResumableTreeWalk } from './walk.ts';
 
 const PROGRESS_EVERY_CHECKS = 25;

@@ -3,7 +3,7 @@ import { Prng } from '../base/prng.ts';
 import { SessionExpiryQueue } from './expiry.ts';
 import { SessionLease } from './lease.ts';
 import { SessionLeases } from './leases.ts';
-import type { SentReport } from './report-log.ts';
+import type { SentReport } from './sent-session-reports.ts';
 
 const TIMEOUT_MS = 8_000;
 const TICK_MS = 400;

@@ -1,6 +1,6 @@
 import { BucketQueue, type Queued } from './bucket-queue.ts';
 import { RESUMING_GENERATION, type SessionKey, type Touch } from './messages.ts';
-import { REPORT_SHARE } from './report-log.ts';
+import { REPORT_SHARE } from './sent-session-reports.ts';
 
 /** A request to resume a session, whose password is right. */
 export interface Resume extends SessionKey, Queued {

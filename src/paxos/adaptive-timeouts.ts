@@ -1,5 +1,5 @@
 import type { Message } from './messages.ts';
-import { isCheck } from './promise-checks.ts';
+import { isCheck } from './promise-revalidation.ts';
 
 /** How far the timeouts may grow on a slow network. */
 export interface AdaptiveTimeoutsOptions {

@@ -13,12 +13,12 @@ import {
   segmentsOf,
 } from './configuration.ts';
 import { chainEntries, type Entry, type EntryChecksums, EntryKind } from './entry.ts';
-import { PostRollbackBallots } from './fresh-ballots.ts';
 import { type HardState, stateIn } from './hard-state.ts';
+import { InMemoryLog } from './in-memory-log.ts';
 import type { Accept, AcceptSync, Message, Promise1b } from './messages.ts';
 import { emptyOutput, type PaxosOutput } from './output.ts';
+import { PostRollbackBallots } from './post-rollback-ballots.ts';
 import type { Quorums } from './quorum.ts';
-import { InMemoryLog } from './slots.ts';
 import { unwrittenShare } from './unwritten.ts';
 import { hasGoneBack, type Watermark } from './watermark.ts';
 

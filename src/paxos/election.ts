@@ -4,7 +4,7 @@ import { type Ballot, compareBallots, NO_BALLOT, sameBallot } from './ballot.ts'
 import type { PaxosState } from './core.ts';
 import type { Entry } from './entry.ts';
 import type { Nack, PreVote, PreVoteReply, Promise1b } from './messages.ts';
-import { isCheck, needsCheck, PromiseRevalidation } from './promise-checks.ts';
+import { isCheck, needsCheck, PromiseRevalidation } from './promise-revalidation.ts';
 
 /** For this many election timeouts, a leader that has failed leaves the election to the others. */
 const CAMPAIGN_DELAY_TIMEOUTS = 3;

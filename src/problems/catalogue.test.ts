@@ -32,7 +32,7 @@ const NEEDS_NO_ACTION = [
 const CHOSEN = [
   'server/keeper/large-frame.ts: message',
   'server/policy/monitor.ts: messageOf(what)',
-  'server/refusals.ts: wrongProtocol',
+  'server/rejected-client-logger.ts: wrongProtocol',
 ];
 
 /** Other calls whose message is not a constant of their file. */
@@ -43,8 +43,8 @@ const INDIRECT = [
   'cluster/transport/listener.ts: message',
   'runtime/archive/bootstrap-gate.ts: message',
   'runtime/seed/late-writes.ts: message',
-  'runtime/seed/open-log.ts: message',
-  'server/refusals.ts: message',
+  'runtime/seed/running-zookeeper-detector.ts: message',
+  'server/rejected-client-logger.ts: message',
   'server/watch-limits.ts: message',
   // They log the message of a reason, which has an entry.
   'admin/service-log.ts: message',

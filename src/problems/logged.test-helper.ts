@@ -104,7 +104,8 @@ export function loggedIn(file: string, text: string): Logged[] {
   return nodes
     .filter(({ type }) => type === 'CallExpression')
     .flatMap((call) => {
-      const isOwn = file === 'server/refusals.ts' && textOf(call.callee) === 'this.log';
+      const isOwn =
+        file === 'server/rejected-client-logger.ts' && textOf(call.callee) === 'this.log';
       return (isOwn ? call.arguments?.[0] : messageArgument(call, textOf)) ?? [];
     })
     .flatMap((argument) =>

@@ -11,8 +11,8 @@ import type { Proposer } from './pipeline/proposer.ts';
 import type { ReadIndexQueue } from './pipeline/read-index-queue.ts';
 import type { ReceivedBuffers } from './pipeline/received-buffers.ts';
 import type { ObserverRelay } from './pipeline/relay.ts';
+import type { ConnectedSessions } from './sessions/connected-sessions.ts';
 import type { LeaseDriver } from './sessions/lease-driver.ts';
-import type { ConnectedSessions } from './sessions/local-sessions.ts';
 import type { ReplicaStats } from './stats.ts';
 import type { EventLoopTurn } from './turn.ts';
 

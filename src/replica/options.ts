@@ -4,7 +4,7 @@ import type { Paxos } from '../paxos/paxos.ts';
 import type { ExceededQuota } from '../state/outcome.ts';
 import type { State } from '../state/state.ts';
 import type { PeerPort } from './peer-port.ts';
-import type { OutcomeAudit } from './pipeline/delivery.ts';
+import type { OutcomeAudit } from './pipeline/outcome-dispatcher.ts';
 import type { DurableStore } from './pipeline/writes.ts';
 import type { IdentityOf } from './reconfiguration.ts';
 import type { SessionIdGenerator } from './sessions/session-ids.ts';

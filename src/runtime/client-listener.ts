@@ -4,8 +4,8 @@ import type { ServerConfig } from '../config/server-config.ts';
 import { ListenerSet } from '../io/listener-set.ts';
 import type { AcceptStream, Stream, StreamHandler } from '../io/network.ts';
 import type { ClientAddress, ServerLine } from '../protocol/server-line.ts';
-import { StartupConnection } from '../server/early-connection.ts';
 import type { OperatorHandler } from '../server/operator-request.ts';
+import { StartupConnection } from '../server/startup-connection.ts';
 import type { Platform, StartupResults } from './io.ts';
 import { writeLocalAccess } from './local-access.ts';
 

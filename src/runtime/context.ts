@@ -21,7 +21,7 @@ import { OutputPool } from '../server/output-pool.ts';
 import { InFlightRequests } from '../server/pending.ts';
 import { TenantAccounts } from '../server/policy/accounts.ts';
 import { PolicyMonitor } from '../server/policy/monitor.ts';
-import { RejectedClientLogger } from '../server/refusals.ts';
+import { RejectedClientLogger } from '../server/rejected-client-logger.ts';
 import { SendQueue } from '../server/send-queue.ts';
 import { oncePerTurn } from '../server/service/once-per-turn.ts';
 import { ServerCounters, TrafficStats } from '../server/stats.ts';

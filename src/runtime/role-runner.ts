@@ -9,7 +9,7 @@ import type { Storage } from '../storage/storage.ts';
 import type { ClientListener } from './client-listener.ts';
 import { DataDirectory } from './disk/data-directory.ts';
 import { DISK_FULL_RETRY_MS } from './disk/policy.ts';
-import { CurrentStateHolder } from './instance/held-state.ts';
+import { CurrentStateHolder } from './instance/current-state-holder.ts';
 import { ReplicaInstance, type ReplicaInstanceOptions } from './instance/replica-instance.ts';
 import type { RoleIo } from './io.ts';
 import { genesisOf } from './roles/bootstrap.ts';

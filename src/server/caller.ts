@@ -2,7 +2,7 @@ import type { Reader } from '../base/reader.ts';
 import type { WriteRules } from '../protocol/policy.ts';
 import type { AttachedClient, SessionAttachment } from '../replica/sessions/attachment.ts';
 import type { Identities } from '../state/identities.ts';
-import type { ReadCaller } from '../state/query.ts';
+import type { ReadCaller } from '../state/state-reader.ts';
 import type { TrialFailure } from '../state/trial.ts';
 import type { Certificate } from './auth.ts';
 import type { PendingRequests } from './pending.ts';

@@ -1,5 +1,5 @@
 import type { FixedLimit } from '../state/outcome.ts';
-import type { RejectedClientLogger } from './refusals.ts';
+import type { RejectedClientLogger } from './rejected-client-logger.ts';
 
 const AUTH_ENTRIES =
   'write rejected: the scheme auth makes its ACLs too large; use fewer auth entries in one request, or fewer identities';

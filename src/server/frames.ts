@@ -12,14 +12,14 @@ import { Op } from '../protocol/constants.ts';
 import { exceedsLimits, stallOf, stallOfUnconfirmed, waitsForReads } from './back-pressure.ts';
 import type { Caller } from './caller.ts';
 import { handleRequest } from './dispatch.ts';
-import { OutOfOrderPingResponder, type WaitingInput } from './early-pings.ts';
 import type { ConnectHandshake } from './handshake.ts';
 import { InputBuffer } from './input.ts';
 import type { KeeperFraming } from './keeper/framing.ts';
 import { LargeFrame } from './keeper/large-frame.ts';
 import { noteRefusedFrame } from './note-large.ts';
+import { OutOfOrderPingResponder, type WaitingInput } from './out-of-order-ping-responder.ts';
 import type { HeldInput, TenantGate } from './policy/gate.ts';
-import { SCREENED_BYTES_MIN, WritePrecheck } from './policy/screen.ts';
+import { SCREENED_BYTES_MIN, WritePrecheck } from './policy/write-precheck.ts';
 import { type ConnectionWait, readsAhead, type Stall } from './waits.ts';
 
 /** What a request counts towards its connection's share of a turn, in addition to its size. */

@@ -5,7 +5,7 @@ import type { Writer } from '../base/writer.ts';
 import { XID_CHANGES } from '../protocol/changes.ts';
 import { Err, Op, STATE_SYNC_CONNECTED, Xid } from '../protocol/constants.ts';
 import type { ApplyOutcome } from '../state/outcome.ts';
-import type { BodyWriter } from '../state/query.ts';
+import type { BodyWriter } from '../state/state-reader.ts';
 import type { Row } from '../state/tree/layout.ts';
 import { logFixedLimit } from './fixed-limits.ts';
 import type { KeeperFraming } from './keeper/framing.ts';

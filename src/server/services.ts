@@ -24,7 +24,7 @@ import type { OutputPool } from './output-pool.ts';
 import type { InFlightRequests } from './pending.ts';
 import type { TenantAccounts } from './policy/accounts.ts';
 import type { PolicyMonitor } from './policy/monitor.ts';
-import type { RejectedClientLogger } from './refusals.ts';
+import type { RejectedClientLogger } from './rejected-client-logger.ts';
 import type { SendQueue } from './send-queue.ts';
 import type { ServiceState } from './service/state.ts';
 import type { ServerCounters, TrafficStats } from './stats.ts';

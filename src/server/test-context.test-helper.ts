@@ -18,7 +18,7 @@ import { OutputPool } from './output-pool.ts';
 import { InFlightRequests } from './pending.ts';
 import { TenantAccounts } from './policy/accounts.ts';
 import { PolicyMonitor } from './policy/monitor.ts';
-import { RejectedClientLogger } from './refusals.ts';
+import { RejectedClientLogger } from './rejected-client-logger.ts';
 import { SendQueue } from './send-queue.ts';
 import { HEALTHY, serviceState } from './service/state.ts';
 import { ServerCounters, TrafficStats } from './stats.ts';

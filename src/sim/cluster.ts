@@ -1,7 +1,7 @@
 import type { Checksums } from '../io/checksums.ts';
 import type { ReplicaHooks } from '../replica/hooks.ts';
 import { FeatureLevelError, LEVEL_SUPPORTED } from '../state/ensemble.ts';
-import { SplitBrainChecker } from './checkers/histories.ts';
+import { SplitBrainChecker } from './checkers/split-brain-checker.ts';
 import { CLIENT_PORT, KEY_FILE, serverLine, serverLinesFor, simulatedConfig } from './config.ts';
 import { DecidedLog } from './decided.ts';
 import type { ServerOptions, ServerSetup, SimServer } from './server.ts';

@@ -1,8 +1,8 @@
 import type { SimWorld } from '../io/memory/world.ts';
 import { Err } from '../protocol/constants.ts';
-import type { WorkloadClient } from './actor.ts';
 import type { SimCluster } from './cluster.ts';
 import { strikeAll } from './staggered.ts';
+import type { WorkloadClient } from './workload-client.ts';
 
 /** Within the smallest `jute.maxbuffer` that is drawn. */
 const VALUE = 'x'.repeat(1_500);

@@ -1,7 +1,7 @@
 import { CreateMode, Op } from '../protocol/constants.ts';
 import type { MultiOp } from '../protocol/multi.ts';
 import { ANY_STAT } from '../state/testing/commands.ts';
-import { createRequest, type WorkloadClient } from './actor.ts';
+import { createRequest, type WorkloadClient } from './workload-client.ts';
 
 /** Below /t, so that the watches and the quota of other steps apply. */
 const PARENTS = ['/t/k', '/t/k/a'];

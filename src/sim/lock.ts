@@ -1,6 +1,6 @@
 import { CreateMode, Err } from '../protocol/constants.ts';
 import type { RecordOf } from '../protocol/records.ts';
-import type { WorkloadClient } from './actor.ts';
+import type { WorkloadClient } from './workload-client.ts';
 
 export const LOCKS = '/locks';
 const TURNS_MAX = 20;

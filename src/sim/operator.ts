@@ -2,12 +2,12 @@ import type { TraceFields } from '../io/memory/trace.ts';
 import { Err, Op } from '../protocol/constants.ts';
 import type { RecordOf } from '../protocol/records.ts';
 import type { Role } from '../protocol/server-line.ts';
-import type { WorkloadClient } from './actor.ts';
 import type { SimCluster } from './cluster.ts';
 import { textOf } from './commands.ts';
 import { serverLine } from './config.ts';
 import type { Call } from './history.ts';
 import type { SimServer } from './server.ts';
+import type { WorkloadClient } from './workload-client.ts';
 
 const CONFIG_PATH = '/zookeeper/config';
 const TRY_AGAIN_MS = 300;

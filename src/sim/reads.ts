@@ -4,13 +4,13 @@ import { SimProcess } from '../io/memory/process.ts';
 import type { Peer, Stream, StreamHandler } from '../io/network.ts';
 import { Op } from '../protocol/constants.ts';
 import { encodeRecordFrame, encodeRequest } from '../protocol/frames.ts';
-import { WorkloadClient } from './actor.ts';
 import { SimCluster } from './cluster.ts';
 import { CLIENT_PORT } from './config.ts';
 import { FrameBuffer } from './frame-buffer.ts';
 import { plainClient } from './plain-client.ts';
 import type { SimPlatform } from './server.ts';
 import { Testbed } from './testbed.ts';
+import { WorkloadClient } from './workload-client.ts';
 
 const VOTERS = 3;
 /** Readers per server: enough to make its CPU the limit. */

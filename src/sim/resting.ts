@@ -3,7 +3,6 @@ import { SimProcess } from '../io/memory/process.ts';
 import { CreateMode, Err } from '../protocol/constants.ts';
 import { CommandKind } from '../state/command.ts';
 import { Level } from '../state/ensemble.ts';
-import { WorkloadClient } from './actor.ts';
 import type { IdleUse } from './checkers/rest.ts';
 import { tablesOf } from './checkers/tables.ts';
 import type { SimCluster } from './cluster.ts';
@@ -11,6 +10,7 @@ import { commandsOf } from './commands.ts';
 import { SUPER_AUTH } from './config.ts';
 import { plainClient } from './plain-client.ts';
 import type { Testbed } from './testbed.ts';
+import { WorkloadClient } from './workload-client.ts';
 
 /** For the longest session to expire, or a fresh ensemble to form. */
 const SETTLING_SECONDS = 10;

@@ -13,7 +13,6 @@ import { Err } from '../protocol/constants.ts';
 import { FeatureLevelError, LEVEL_SUPPORTED } from '../state/ensemble.ts';
 import { StorageError } from '../storage/errors.ts';
 import { isAccident, OperatorAccidents } from './accidents/accidents.ts';
-import { WorkloadClient } from './actor.ts';
 import { ageDisks, agedSetup } from './aging.ts';
 import { SimArchive } from './archive/swarm.ts';
 import { SMALL_TUNING } from './archive/tuning.ts';
@@ -44,6 +43,7 @@ import { placeAtSites } from './sites.ts';
 import { changePolicies } from './tenant-workload.ts';
 import { Testbed } from './testbed.ts';
 import { act, cleanUp, visit } from './workload.ts';
+import { WorkloadClient } from './workload-client.ts';
 
 /** The same exit codes as TigerBeetle's VOPR. */
 export const Verdict = { ok: 0, crash: 127, liveness: 128, correctness: 129 } as const;

@@ -6,7 +6,7 @@ import {
   type PolicyDocument,
   type TenantEntry,
 } from '../protocol/policy.ts';
-import { createRequest, type WorkloadClient } from './actor.ts';
+import { createRequest, type WorkloadClient } from './workload-client.ts';
 
 /** Policies name only this subtree, so that the other steps and their checkers are unaffected. */
 export const TENANTS_TOP = '/p';

@@ -2,12 +2,12 @@ import type { Prng } from '../base/prng.ts';
 import { AddWatchMode, CreateMode, Err, Op } from '../protocol/constants.ts';
 import { GuardAction } from '../protocol/exact.ts';
 import type { RecordOf } from '../protocol/records.ts';
-import { createRequest, setRequest, type WorkloadClient } from './actor.ts';
 import { textOf } from './commands.ts';
 import { exactStep } from './exact-workload.ts';
 import { keeperStep } from './keeper-workload.ts';
 import { LOCKS, lockOnce } from './lock.ts';
 import { tenantStep } from './tenant-workload.ts';
+import { createRequest, setRequest, type WorkloadClient } from './workload-client.ts';
 
 /** The znodes that workloads share. There are few, so that clients contend. */
 const REGISTERS = ['/r/0', '/r/1', '/r/2'];

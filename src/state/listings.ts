@@ -9,8 +9,8 @@ import { kindOf, NodeKind } from './node-kind.ts';
 import { visibleChildren, writeNames } from './policy/children.ts';
 import { admit } from './policy/refusal.ts';
 import { type PolicyTrieNode, SEE } from './policy/trie-node.ts';
-import type { ReadCaller } from './query.ts';
 import type { State } from './state.ts';
+import type { ReadCaller } from './state-reader.ts';
 import type { Row } from './tree/layout.ts';
 
 const STAT_BYTES = 68;

@@ -6,7 +6,7 @@ import { Writer } from '../base/writer.ts';
 import { Op } from '../protocol/constants.ts';
 import { CommandHeader, CommandKind } from './command.ts';
 import { Identities } from './identities.ts';
-import type { ReadCaller } from './query.ts';
+import type { ReadCaller } from './state-reader.ts';
 import { Harness, type HarnessClient, type Result, resultOf } from './testing/harness.ts';
 
 const ANYONE: ReadCaller = { identities: Identities.none, tenant: null, flags: 0, refused() {} };

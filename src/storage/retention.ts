@@ -3,7 +3,7 @@ import { startTask } from '../io/scheduler.ts';
 import { UndoHistory } from './history.ts';
 import type { LogWriter } from './log.ts';
 import { LogHolds } from './log-holds.ts';
-import type { MissingFileRestorer } from './needed-files.ts';
+import type { MissingFileRestorer } from './missing-file-restorer.ts';
 import type { StorageParts } from './parts.ts';
 import { purge, retainCountOf, SNAPSHOTS_KEPT_MIN } from './purge.ts';
 import type { Reclaimable } from './reclaimer.ts';

@@ -14,7 +14,7 @@ import type { LogHolds } from './log-holds.ts';
 import { moveLogIfNeeded } from './log-location.ts';
 import { LogOpener, resetLog } from './log-opening.ts';
 import type { LogPlace } from './log-reading.ts';
-import { type DirectoryIds, MissingFileRestorer } from './needed-files.ts';
+import { type DirectoryIds, MissingFileRestorer } from './missing-file-restorer.ts';
 import type { StorageParts } from './parts.ts';
 import { removeOldSegments } from './purge.ts';
 import { ReclaimingDisk, SpaceReclaimer } from './reclaimer.ts';

@@ -1,6 +1,6 @@
 import { longText } from '../../base/format.ts';
 import type { ClientActivityRpc, QuestionSender } from '../../cluster/client-activity-rpc.ts';
-import { OPERATOR_ANSWER_MS_MAX } from '../../cluster/transport/ask.ts';
+import { OPERATOR_ANSWER_MS_MAX } from '../../cluster/transport/peer-rpc-client.ts';
 import { sleep } from '../../io/clock.ts';
 import type { Logger } from '../../io/logger.ts';
 import { each, type Work } from '../../io/slices.ts';

@@ -3,7 +3,7 @@ import type { Connection } from '../../server/connection.ts';
 import type { WordResponse } from '../../server/handshake.ts';
 import { javaAddressText, zxidHex } from './format.ts';
 import { operationTag } from './last-operation.ts';
-import { ResponseLines } from './text.ts';
+import { ResponseLines } from './response-lines.ts';
 
 /**
  * One connection as `stat` and `cons` show it; `asker` is the one that the word came on, which no

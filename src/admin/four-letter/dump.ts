@@ -4,7 +4,7 @@ import type { ServerContext } from '../../server/context.ts';
 import type { WordResponse } from '../../server/handshake.ts';
 import { ephemeralsOf } from '../../state/ephemerals.ts';
 import { dateText, javaAddressText } from './format.ts';
-import { ResponseLines } from './text.ts';
+import { ResponseLines } from './response-lines.ts';
 
 /** ZooKeeper's connection expirer uses this bucket size, whatever the timeouts are. */
 const CONNECTION_BUCKET_MS = 10_000;

@@ -4,7 +4,7 @@ import type { InstantPeer } from '../../io/memory/instant-network.ts';
 import { AddWatchMode, Op } from '../../protocol/constants.ts';
 import { createBody, pathBody, rawFrames, request } from '../../server/server.test-helper.ts';
 import type { TestServer } from '../../server/test-server.test-helper.ts';
-import { ResponseLines } from './text.ts';
+import { ResponseLines } from './response-lines.ts';
 import { ask, wordServer } from './words.test-helper.ts';
 
 const text = (...lines: string[]): string => lines.map((line) => `${line}\n`).join('');

@@ -1,7 +1,7 @@
 import { serverOfTag } from '../../protocol/server-id.ts';
 import type { GossipMemberStatus, ServerStatus } from '../status.ts';
 import { zxidHex } from './format.ts';
-import { ResponseLines } from './text.ts';
+import { ResponseLines } from './response-lines.ts';
 
 /** Columns of `mbrs`, by which its readers find them: new ones come last. */
 const COLUMNS: readonly (readonly [name: string, value: (member: GossipMemberStatus) => string])[] =

@@ -4,8 +4,8 @@ import { historiesOf } from '../history.ts';
 import { GENESIS, type IndexObject, indexObject, partKeys } from '../names.ts';
 import type { ArchiveObjects } from '../objects.ts';
 import { ARCHIVE_TUNING } from '../tuning.ts';
-import { RetentionClockCheck } from './ages.ts';
 import { planCleanup } from './cleanup-plan.ts';
+import { RetentionClockCheck } from './retention-clock-check.ts';
 
 const CLUSTER = 'c0ffee';
 const [EARLIER, WRITER, KEY_ID] = ['0000000a', '0000000b', '00000000'];

@@ -3,7 +3,7 @@ import { type IndexObject, pointText, samePoint } from '../names.ts';
 import { rangesOf } from '../ranges.ts';
 import type { IndexEntry } from '../span.ts';
 import type { ArchiveTuning } from '../tuning.ts';
-import type { Ages, Dated } from './ages.ts';
+import type { Ages, Dated } from './retention-clock-check.ts';
 
 /** No upload that is still running began this long ago. */
 const ABANDONED_MS = 86_400_000;

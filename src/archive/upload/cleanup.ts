@@ -5,8 +5,8 @@ import type { Catalog, Chain } from '../catalog.ts';
 import { encodeLog, type LogObjectContent, NO_DIGEST, readLog } from '../log-object.ts';
 import { type IndexObject, partKeys, pointText } from '../names.ts';
 import { type IndexEntry, keyCount, listSpan, StaleListingError } from '../span.ts';
-import { RetentionClockCheck } from './ages.ts';
 import { type CleanupInput, type CleanupPlan, planBatch, planCleanup } from './cleanup-plan.ts';
+import { RetentionClockCheck } from './retention-clock-check.ts';
 import type { UploadOptions } from './source.ts';
 import type { ObjectWriter } from './writer.ts';
 

@@ -13,8 +13,8 @@ import {
   type TenantEntry,
 } from '../../protocol/policy.ts';
 import { Identities } from '../../state/identities.ts';
-import { parseMember } from '../../state/policy/members.ts';
 import type { Policy, Tenant } from '../../state/policy/policy.ts';
+import { parseMember } from '../../state/policy/tenant-matcher.ts';
 import { withoutHash } from './recent-use.ts';
 
 /** A subtree that becomes more open, or loses `protect`. */

@@ -12,7 +12,7 @@ import {
   TENANT_FLAGS,
   TENANT_LIMITS,
 } from '../../protocol/policy.ts';
-import { parseMember } from '../../state/policy/members.ts';
+import { parseMember } from '../../state/policy/tenant-matcher.ts';
 import { findMistake, type Mistake } from '../../state/policy/validate.ts';
 import { InvocationError } from '../exit-code.ts';
 

@@ -5,8 +5,8 @@ import { Perm } from '../../protocol/constants.ts';
 import { lettersOfPerms } from '../../protocol/policy.ts';
 import type { ClientUse, PathUse } from '../../protocol/use.ts';
 import { Identities } from '../../state/identities.ts';
-import { parseMember } from '../../state/policy/members.ts';
 import type { Policy, Tenant } from '../../state/policy/policy.ts';
+import { parseMember } from '../../state/policy/tenant-matcher.ts';
 import { type PolicyTrieNode, SEE, TRAVERSE } from '../../state/policy/trie-node.ts';
 
 const PERMS = [Perm.read, Perm.write, Perm.create, Perm.delete, Perm.admin, TRAVERSE];

@@ -2,7 +2,7 @@ import { hostname } from 'node:os';
 import { errorOf } from '../../base/error-of.ts';
 import { printable } from '../../base/printable.ts';
 import { OperationTimeoutError } from '../../client/errors.ts';
-import type { Grant } from '../../recipes/locks/grant.ts';
+import type { Grant } from '../../recipes/locks/held-node.ts';
 import { Mutex } from '../../recipes/locks/mutex.ts';
 import { checkPath } from '../../subtree/paths.ts';
 import { abortable, withSignals } from '../signals.ts';

@@ -19,9 +19,9 @@ import { Err, Op } from '../../protocol/constants.ts';
 import { Call, ERR_CLOSING } from '../core/call.ts';
 import type { StateDelivery } from '../core/deliveries.ts';
 import { absolutePath } from '../core/request.ts';
-import type { CallOptions, SessionDriver } from '../engine.ts';
 import { errorOf, NoAuthError, NoNodeError, ZooKeeperError } from '../errors.ts';
 import { nothing, readStat } from '../reply.ts';
+import type { CallOptions, SessionDriver } from '../session-driver.ts';
 
 const NO_TIMEOUT: CallOptions = { timeoutMs: Number.POSITIVE_INFINITY };
 const NOWHERE: StreamPosition = { zxid: 0, check: NO_CHECK };

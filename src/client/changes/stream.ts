@@ -12,7 +12,6 @@ import { onAbort } from '../abort.ts';
 import { timeoutOf } from '../call-errors.ts';
 import { Call, ERR_CLOSING } from '../core/call.ts';
 import type { As } from '../data.ts';
-import type { SessionDriver } from '../engine.ts';
 import { errorOf } from '../errors.ts';
 import {
   CALL_RULES,
@@ -24,6 +23,7 @@ import {
   satisfying,
 } from '../options.ts';
 import { nothing } from '../reply.ts';
+import type { SessionDriver } from '../session-driver.ts';
 import { within, withOneDeadline } from '../within.ts';
 import { type Decoding, decodeBatch } from './decode.ts';
 import { ChangeFeed, type ChangeFeeds } from './feed.ts';

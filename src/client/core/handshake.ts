@@ -3,9 +3,9 @@ import { decodeRecord } from '../../protocol/codec.ts';
 import { Op } from '../../protocol/constants.ts';
 import { type Body, encodeRequest } from '../../protocol/frames.ts';
 import { judgeSaslReply, type SessionExchange } from './authentication.ts';
-import { TimedOutSession } from './former-session.ts';
 import type { RequestPipeline } from './pipeline.ts';
 import type { SessionOptions } from './session-options.ts';
+import { TimedOutSession } from './timed-out-session.ts';
 
 export type HandshakeResult =
   | 'accepted'

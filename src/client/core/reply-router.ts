@@ -2,8 +2,8 @@ import { DecodeError, type Reader } from '../../base/reader.ts';
 import { XID_CHANGES } from '../../protocol/changes.ts';
 import { Err, KEEP_ALIVE_ZXID, Op, Xid } from '../../protocol/constants.ts';
 import type { Credentials } from './authentication.ts';
-import type { SessionTimeouts } from './liveness.ts';
 import type { RequestPipeline } from './pipeline.ts';
+import type { SessionTimeouts } from './session-timeouts.ts';
 import type { ClientWatchManager } from './watch-manager.ts';
 
 /** What a frame means for the session as a whole; null for most frames. */

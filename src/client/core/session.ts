@@ -16,11 +16,11 @@ import {
 import { FrameInput } from './frame-input.ts';
 import { ClientHandshake } from './handshake.ts';
 import { HostProvider, isAmong } from './hosts.ts';
-import { SessionTimeouts } from './liveness.ts';
 import { RequestPipeline } from './pipeline.ts';
 import { ReplyRouter } from './reply-router.ts';
 import { encodeCall } from './request.ts';
 import type { SessionOptions } from './session-options.ts';
+import { SessionTimeouts } from './session-timeouts.ts';
 import { ClientWatchManager } from './watch-manager.ts';
 import type { WatchKind } from './watch-table.ts';
 

@@ -25,7 +25,7 @@ import {
   type WelcomeNote,
 } from './report.ts';
 import { RollbackDetector } from './rollbacks.ts';
-import type { StartupWatermarks } from './start-state.ts';
+import type { StartupWatermarks } from './startup-watermarks.ts';
 import type { AdmissionStatus } from './status.ts';
 import { areDisjoint } from './used-addresses.ts';
 

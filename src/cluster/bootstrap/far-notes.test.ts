@@ -2,7 +2,7 @@ import { afterEach, expect, it, vi } from 'vitest';
 import { type Logger, silentLogger } from '../../io/logger.ts';
 import { SimClock } from '../../io/memory/clock.ts';
 import { PeerPoll } from '../peer-poll.ts';
-import { PeerRpcClient } from '../transport/ask.ts';
+import { PeerRpcClient } from '../transport/peer-rpc-client.ts';
 import { peerTime } from '../transport/peer-timeouts.test-helper.ts';
 import { EnsembleBootstrap } from './ensemble-bootstrap.ts';
 

@@ -1,6 +1,6 @@
 import { afterEach, expect, it, vi } from 'vitest';
 import { SimClock } from '../../io/memory/clock.ts';
-import { PeerRpcClient } from '../transport/ask.ts';
+import { PeerRpcClient } from '../transport/peer-rpc-client.ts';
 import { LeaderTransfer } from './transfer.ts';
 
 afterEach(() => vi.restoreAllMocks());

@@ -4,10 +4,10 @@ import type { Logger } from '../../io/logger.ts';
 import type { Peer } from '../../io/network.ts';
 import { isVoterIn } from '../../paxos/configuration.ts';
 import type { Replica } from '../../replica/replica.ts';
-import { OPERATOR_ANSWER_MS_MAX, PeerRpcClient } from '../transport/ask.ts';
 import { type FrameHandler, type FrameStream, FrameType } from '../transport/frames.ts';
 import { type Hello, Purpose } from '../transport/hello.ts';
 import type { PeerIo, PeerListener } from '../transport/listener.ts';
+import { OPERATOR_ANSWER_MS_MAX, PeerRpcClient } from '../transport/peer-rpc-client.ts';
 import { type Candidacy, defaultPriority } from './candidacy.ts';
 
 /** For each step of the question to the leader. */

@@ -5,11 +5,11 @@ import { type Entry, EntryKind } from '../../paxos/entry.ts';
 import { parseServerLine } from '../../protocol/server-line.ts';
 import type { Ancestor } from './ancestor.ts';
 import { type Dispute, type NumberedLine, putDispute, takeDispute } from './dispute.ts';
+import type { WriteEvidence } from './divergent-write-search.ts';
 import { whyToGiveWay } from './later-writes.ts';
 import type { LineageNote } from './note.ts';
 import { planRejoining } from './rejoining.ts';
 import { writesSinceSplit } from './side-writes.ts';
-import type { WriteEvidence } from './split-writes.ts';
 
 const anchor = (slot: number) => ({ slot, hash: new Uint8Array(32).fill(slot) });
 const OLD = new Uint8Array(16).fill(1);

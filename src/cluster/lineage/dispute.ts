@@ -2,7 +2,7 @@ import type { Reader } from '../../base/reader.ts';
 import type { Writer } from '../../base/writer.ts';
 import { parseServerLine, printServerLine, type ServerLine } from '../../protocol/server-line.ts';
 import { putList, takeList } from '../transport/fields.ts';
-import type { WriteEvidence } from './split-writes.ts';
+import type { WriteEvidence } from './divergent-write-search.ts';
 
 /** A note must fit into the first frame of a connection. A longer list of lines is left out. */
 const LINES_LENGTH_MAX = 12_000;

@@ -17,7 +17,7 @@ import { type FrameStream, FrameType } from '../transport/frames.ts';
 import type { Hello } from '../transport/hello.ts';
 import type { PeerIo } from '../transport/listener.ts';
 import type { PeerAddress } from '../transport/peers.ts';
-import { LogDivergenceCheck } from './history-check.ts';
+import { LogDivergenceCheck } from './log-divergence-check.ts';
 import { type BroadcastTreeStatus, LogSourceSelector } from './log-source.ts';
 import { ObserverDigestCheck } from './observer-digest-check.ts';
 import { PathSurvey } from './path-survey.ts';

@@ -5,10 +5,10 @@ import { isBound, type Membership } from '../../state/membership.ts';
 import type { PeerPoll, PeerPoller } from '../peer-poll.ts';
 import type { Hello } from '../transport/hello.ts';
 import type { PeerAddress } from '../transport/peers.ts';
+import { AbsentVoterProber } from './absent-voter-prober.ts';
 import { NewAddressVerifier } from './new-addresses.ts';
 import { plan, type ReconcilerServer, type ReconcilerStep, votersOf } from './plan.ts';
 import type { SendProbe } from './probe.ts';
-import { AbsentVoterProber } from './responders.ts';
 import { decodeServerLines, type ServerLines, samePeerLines } from './server-lines.ts';
 
 /** A mismatch is normal during a rolling restart. */

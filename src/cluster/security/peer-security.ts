@@ -13,13 +13,13 @@ import { type Hello, Purpose } from '../transport/hello.ts';
 import type { KeyFile } from '../transport/key-file.ts';
 import { HOST_REFUSAL } from '../transport/rejections.ts';
 import { authenticatedNetwork } from './authenticated-network.ts';
-import { NewCredentialsCheck } from './handshake-check.ts';
 import {
   GossipKeyExchange,
   type GossipKeyExchangeOptions,
   type MemberAddress,
 } from './key-exchange.ts';
 import { KeyRing } from './key-ring.ts';
+import { NewCredentialsCheck } from './new-credentials-check.ts';
 
 const LOG_EVERY_MS = 10_000;
 /** The key that stands for plaintext. */

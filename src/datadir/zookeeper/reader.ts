@@ -21,8 +21,8 @@ import {
 import { corruption, EPOCH_MAX, epochOf, isCorruption } from './format.ts';
 import { HeapLimit } from './heap.ts';
 import { fileSource, TRUNCATED } from './input.ts';
+import type { LogEnd } from './log-append-detector.ts';
 import { LogCursor, type LogVisitor } from './log-cursor.ts';
-import type { LogEnd } from './log-watch.ts';
 import { TransactionReplayer } from './replay.ts';
 import { SnapshotReader } from './snapshot-reader.ts';
 import { TreeBuilder } from './tree-builder.ts';

@@ -1,6 +1,6 @@
 import type { Client } from '../../client/client.ts';
-import type { CallOptions } from '../../client/engine.ts';
 import { NodeExistsError, NoNodeError } from '../../client/errors.ts';
+import type { CallOptions } from '../../client/session-driver.ts';
 import { withOneDeadline } from '../../client/within.ts';
 import { waitWithinLimits } from '../common/deadline.ts';
 import type { EphemeralOptions } from '../common/ephemeral.ts';

@@ -1,8 +1,8 @@
 import { childPath } from '../../base/path.ts';
 import type { Client } from '../../client/client.ts';
-import type { CallOptions } from '../../client/engine.ts';
 import type { ReadOptions } from '../../client/operations.ts';
 import type { CreatedNode } from '../../client/reply.ts';
+import type { CallOptions } from '../../client/session-driver.ts';
 import { unlessAborted } from '../../client/within.ts';
 import type { Stat } from '../../protocol/records.ts';
 import { addSetIfVersion, addVersionBump } from '../common/conditional-writes.ts';
@@ -11,7 +11,7 @@ import { type EphemeralOptions, removeInBackground } from '../common/ephemeral.t
 import { NODE_KEYS, numberArgument, recipeOptions } from '../common/options.ts';
 import { checkOrAwaitChange, UNLIMITED } from '../common/waiting.ts';
 import { awaitTurn, type Contest, listingGate } from '../locks/contender.ts';
-import { DoubleBarrierExit, READY, unlessOvertaken } from './departure.ts';
+import { DoubleBarrierExit, READY, unlessOvertaken } from './double-barrier-exit.ts';
 
 /**
  * Lets processes start and finish together: `enter` waits until `members` have entered, and `leave`

@@ -1,6 +1,6 @@
 import type { Client } from '../../client/client.ts';
-import type { CallOptions } from '../../client/engine.ts';
 import type { NodeData } from '../../client/reply.ts';
+import type { CallOptions } from '../../client/session-driver.ts';
 import { warnOfFailure } from '../../client/warnings.ts';
 import { cleanUp } from '../common/cleanup.ts';
 import { tooLate, withinLimits } from '../common/deadline.ts';

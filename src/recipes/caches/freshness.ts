@@ -1,6 +1,6 @@
 /** The rules of `isCurrent` and `sync` that all local copies share. */
 import type { Client } from '../../client/client.ts';
-import type { CallOptions } from '../../client/engine.ts';
+import type { CallOptions } from '../../client/session-driver.ts';
 import { warnOfRefusal } from '../../client/warnings.ts';
 import { withOneDeadline } from '../../client/within.ts';
 import { tooLate, withinLimits } from '../common/deadline.ts';

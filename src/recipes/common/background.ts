@@ -1,7 +1,7 @@
 import type { Client } from '../../client/client.ts';
-import type { CallOptions } from '../../client/engine.ts';
 import { ClosedError, SessionExpiredError } from '../../client/errors.ts';
 import { Listeners } from '../../client/listeners.ts';
+import type { CallOptions } from '../../client/session-driver.ts';
 import { warnOfRefusal, warnOfRetry } from '../../client/warnings.ts';
 import { unlessAborted } from '../../client/within.ts';
 import { closedError, Lifecycle, type RecipeState } from './lifecycle.ts';

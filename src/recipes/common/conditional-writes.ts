@@ -5,8 +5,8 @@
  */
 import { ANY_VERSION } from '../../base/znode-version.ts';
 import type { Client } from '../../client/client.ts';
-import type { CallOptions } from '../../client/engine.ts';
 import type { Multi } from '../../client/multi.ts';
+import type { CallOptions } from '../../client/session-driver.ts';
 import type { Stat } from '../../protocol/records.ts';
 import type { Data } from './codecs.ts';
 

@@ -1,10 +1,10 @@
 import { parentPath } from '../../base/path.ts';
 import { timeoutOf } from '../../client/call-errors.ts';
 import type { Client } from '../../client/client.ts';
-import type { CallOptions } from '../../client/engine.ts';
 import type { ZooKeeperError } from '../../client/errors.ts';
 import { tracedWait } from '../../client/observers.ts';
 import { CALL_RULES, checkOptions } from '../../client/options.ts';
+import type { CallOptions } from '../../client/session-driver.ts';
 import { warnOfRefusal } from '../../client/warnings.ts';
 import { unlessAborted, within } from '../../client/within.ts';
 

@@ -1,7 +1,6 @@
 import { childPath } from '../../base/path.ts';
 import type { Client } from '../../client/client.ts';
 import type { Encodable } from '../../client/data.ts';
-import type { CallOptions } from '../../client/engine.ts';
 import {
   ClosedError,
   ConnectionLossError,
@@ -9,6 +8,7 @@ import {
   NoNodeError,
 } from '../../client/errors.ts';
 import type { CreatedNode } from '../../client/reply.ts';
+import type { CallOptions } from '../../client/session-driver.ts';
 import { isConnectionError } from '../../client/warnings.ts';
 import type { AclEntry } from '../../protocol/acl.ts';
 import { cleanUp } from './cleanup.ts';

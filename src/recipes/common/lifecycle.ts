@@ -1,9 +1,9 @@
 import { timeoutOf } from '../../client/call-errors.ts';
 import type { Client } from '../../client/client.ts';
 import { ERR_CLOSING } from '../../client/core/call.ts';
-import type { CallOptions } from '../../client/engine.ts';
 import { errorOf } from '../../client/errors.ts';
 import { warnOnce } from '../../client/options.ts';
+import type { CallOptions } from '../../client/session-driver.ts';
 import { unlessAborted } from '../../client/within.ts';
 import { tooLate, withinLimits } from './deadline.ts';
 

@@ -1,6 +1,6 @@
 import type { Client } from '../../client/client.ts';
-import type { CallOptions } from '../../client/engine.ts';
 import { OperationTimeoutError } from '../../client/errors.ts';
+import type { CallOptions } from '../../client/session-driver.ts';
 import { unlessAborted, within } from '../../client/within.ts';
 import { tooLate } from './deadline.ts';
 

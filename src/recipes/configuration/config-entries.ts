@@ -1,8 +1,8 @@
 import { childPath } from '../../base/path.ts';
 import { compareVersions, versionAfter } from '../../base/znode-version.ts';
 import type { Client } from '../../client/client.ts';
-import type { CallOptions } from '../../client/engine.ts';
 import { NoAuthError } from '../../client/errors.ts';
+import type { CallOptions } from '../../client/session-driver.ts';
 import type { Stat } from '../../protocol/records.ts';
 import { childrenOf } from '../common/waiting.ts';
 

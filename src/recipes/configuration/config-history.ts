@@ -1,9 +1,9 @@
 import { childPath, parentPath } from '../../base/path.ts';
 import { versionAfter } from '../../base/znode-version.ts';
 import type { Client } from '../../client/client.ts';
-import type { CallOptions } from '../../client/engine.ts';
 import { errorOf, NodeExistsError, NoNodeError } from '../../client/errors.ts';
 import type { NodeData } from '../../client/reply.ts';
+import type { CallOptions } from '../../client/session-driver.ts';
 import { Err } from '../../protocol/constants.ts';
 import type { Stat } from '../../protocol/records.ts';
 import { type Data, isSameData } from '../common/codecs.ts';

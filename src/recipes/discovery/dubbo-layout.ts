@@ -1,6 +1,6 @@
 import { childPath, nameOf, parentPath } from '../../base/path.ts';
 import type { Client } from '../../client/client.ts';
-import type { CallOptions } from '../../client/engine.ts';
+import type { CallOptions } from '../../client/session-driver.ts';
 import { closedError } from '../common/lifecycle.ts';
 import type { AclOptions } from '../common/options.ts';
 import { queueUpdate } from '../common/update-queue.ts';

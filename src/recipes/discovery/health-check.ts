@@ -1,5 +1,5 @@
 import type { Client } from '../../client/client.ts';
-import type { CallOptions } from '../../client/engine.ts';
+import type { CallOptions } from '../../client/session-driver.ts';
 import { warnOfFailure } from '../../client/warnings.ts';
 import { unlessAborted, within } from '../../client/within.ts';
 

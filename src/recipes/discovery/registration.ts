@@ -1,8 +1,8 @@
 import { nameOf, parentPath } from '../../base/path.ts';
 import { onAbort } from '../../client/abort.ts';
 import type { Client } from '../../client/client.ts';
-import type { CallOptions } from '../../client/engine.ts';
 import { inspectAsJson } from '../../client/inspect.ts';
+import type { CallOptions } from '../../client/session-driver.ts';
 import { warnOfRetry } from '../../client/warnings.ts';
 import { unlessAborted } from '../../client/within.ts';
 import type { CacheSubscription } from '../caches/subscription.ts';

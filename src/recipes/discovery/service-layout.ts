@@ -1,6 +1,6 @@
 import { nameOf } from '../../base/path.ts';
 import type { Client } from '../../client/client.ts';
-import type { CallOptions } from '../../client/engine.ts';
+import type { CallOptions } from '../../client/session-driver.ts';
 import type { AclOptions } from '../common/options.ts';
 import { entryPath } from '../common/paths.ts';
 import { PersistentNode } from '../membership/persistent-node.ts';

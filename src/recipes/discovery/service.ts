@@ -1,7 +1,7 @@
 import { nameOf } from '../../base/path.ts';
 import type { Client } from '../../client/client.ts';
-import type { CallOptions } from '../../client/engine.ts';
 import { type Given, warnOnce } from '../../client/options.ts';
+import type { CallOptions } from '../../client/session-driver.ts';
 import { withOneDeadline } from '../../client/within.ts';
 import { FollowedMap, type OnNodeError, type View } from '../caches/followed-map.ts';
 import { type AclOptions, recipeOptions } from '../common/options.ts';

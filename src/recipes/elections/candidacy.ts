@@ -3,7 +3,7 @@ import { warnOfRetry } from '../../client/warnings.ts';
 import { BackgroundLoop } from '../common/background.ts';
 import { cleanUp } from '../common/cleanup.ts';
 import { awaitTurn, type Contest } from '../locks/contender.ts';
-import { HeldNode } from '../locks/grant.ts';
+import { HeldNode } from '../locks/held-node.ts';
 
 /**
  * Joins an election, runs `lead` when elected, and joins again, until closed. `lead` steps down by

@@ -1,14 +1,14 @@
 import type { Client } from '../../client/client.ts';
-import type { CallOptions } from '../../client/engine.ts';
 import { inspectAsJson } from '../../client/inspect.ts';
 import { Listeners, type ListenOptions } from '../../client/listeners.ts';
+import type { CallOptions } from '../../client/session-driver.ts';
 import type { BackgroundLoop } from '../common/background.ts';
 import { awaitCleanup, waitWithinLimits } from '../common/deadline.ts';
 import { LOCK_KEYS, recipeOptions } from '../common/options.ts';
 import { firstOf, nextNotification } from '../common/waiting.ts';
 import { curatorName, kazooName } from '../locks/contender-names.ts';
 import { contenderQueueAt } from '../locks/contender-queue.ts';
-import type { Holding } from '../locks/grant.ts';
+import type { Holding } from '../locks/held-node.ts';
 import type { LockOptions } from '../locks/mutex.ts';
 import { type Participant, participantsOf } from '../locks/participants.ts';
 import { candidacy } from './candidacy.ts';

@@ -3,7 +3,7 @@ import { describe, expect, vi } from 'vitest';
 import type { Client } from '../../client/client.ts';
 import { unlessAborted } from '../../client/within.ts';
 import { Perm } from '../../protocol/constants.ts';
-import type { Holding } from '../locks/grant.ts';
+import type { Holding } from '../locks/held-node.ts';
 import { firing } from '../recipes.test-helper.ts';
 import {
   inSimulatedTime,

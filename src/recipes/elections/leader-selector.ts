@@ -1,11 +1,11 @@
 import type { Client } from '../../client/client.ts';
-import type { CallOptions } from '../../client/engine.ts';
 import { inspectAsJson } from '../../client/inspect.ts';
+import type { CallOptions } from '../../client/session-driver.ts';
 import type { BackgroundLoop } from '../common/background.ts';
 import { awaitCleanup } from '../common/deadline.ts';
 import { LOCK_KEYS, recipeOptions } from '../common/options.ts';
 import { contenderQueueAt } from '../locks/contender-queue.ts';
-import type { Holding } from '../locks/grant.ts';
+import type { Holding } from '../locks/held-node.ts';
 import { type LockOptions, MUTEX_NAMES } from '../locks/mutex.ts';
 import { type Participant, participantsOf } from '../locks/participants.ts';
 import { candidacy, isAbortOf } from './candidacy.ts';

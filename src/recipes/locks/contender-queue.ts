@@ -6,8 +6,8 @@
 
 import { childPath, nameOf, parentPath } from '../../base/path.ts';
 import type { Client } from '../../client/client.ts';
-import type { CallOptions } from '../../client/engine.ts';
 import type { CreatedNode } from '../../client/reply.ts';
+import type { CallOptions } from '../../client/session-driver.ts';
 import { unlessAborted } from '../../client/within.ts';
 import type { EphemeralOptions } from '../common/ephemeral.ts';
 import {

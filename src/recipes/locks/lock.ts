@@ -1,9 +1,9 @@
 import type { Client } from '../../client/client.ts';
-import type { CallOptions } from '../../client/engine.ts';
 import type { CreatedNode } from '../../client/reply.ts';
+import type { CallOptions } from '../../client/session-driver.ts';
 import { type Wait, waitWithinLimits } from '../common/deadline.ts';
 import { awaitTurn, type Contest, tryTurn } from './contender.ts';
-import { type Grant, untilHeld } from './grant.ts';
+import { type Grant, untilHeld } from './held-node.ts';
 import { runWith } from './run.ts';
 
 /** A lock with a wait queue: a Mutex, or one side of a ReadWriteLock. */

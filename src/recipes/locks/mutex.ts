@@ -1,10 +1,10 @@
 import type { Client } from '../../client/client.ts';
-import type { CallOptions } from '../../client/engine.ts';
+import type { CallOptions } from '../../client/session-driver.ts';
 import type { EphemeralOptions } from '../common/ephemeral.ts';
 import { LOCK_KEYS, recipeOptions } from '../common/options.ts';
 import { type ContenderNames, curatorName, kazooName } from './contender-names.ts';
 import { contenderQueueAt } from './contender-queue.ts';
-import { HeldNode } from './grant.ts';
+import { HeldNode } from './held-node.ts';
 import { Lock } from './lock.ts';
 import { type Participant, participantsOf } from './participants.ts';
 

@@ -1,7 +1,7 @@
 import { childPath } from '../../base/path.ts';
 import type { Client } from '../../client/client.ts';
-import type { CallOptions } from '../../client/engine.ts';
 import { NoNodeError } from '../../client/errors.ts';
+import type { CallOptions } from '../../client/session-driver.ts';
 import { withOneDeadline } from '../../client/within.ts';
 import { childrenOf } from '../common/waiting.ts';
 import { tokenOf } from './arrival-order.ts';

@@ -1,13 +1,13 @@
 import type { Client } from '../../client/client.ts';
-import type { CallOptions } from '../../client/engine.ts';
+import type { CallOptions } from '../../client/session-driver.ts';
 import { LOCK_KEYS, recipeOptions } from '../common/options.ts';
 import { type ContenderNames, curatorName, kazooName } from './contender-names.ts';
 import { contenderQueueAt } from './contender-queue.ts';
-import { type Grant, HeldNode } from './grant.ts';
+import { type Grant, HeldNode } from './held-node.ts';
+import { HeldWriteNode, type WriteGrant } from './held-write-node.ts';
 import { Lock } from './lock.ts';
 import type { LockOptions } from './mutex.ts';
 import { type Participant, participantsOf } from './participants.ts';
-import { HeldWriteNode, type WriteGrant } from './write-grant.ts';
 
 const WRITERS = /(?:__WRIT__|__lock__)(-?\d{10})$/;
 const ALL = /(?:__READ__|__WRIT__|__lock__|__rlock__)(-?\d{10})$/;

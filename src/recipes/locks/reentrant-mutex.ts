@@ -1,9 +1,9 @@
 import type { Client } from '../../client/client.ts';
-import type { CallOptions } from '../../client/engine.ts';
 import { inspectAsJson } from '../../client/inspect.ts';
+import type { CallOptions } from '../../client/session-driver.ts';
 import { unlessAborted } from '../../client/within.ts';
 import { tooLate, withinLimits } from '../common/deadline.ts';
-import type { Grant } from './grant.ts';
+import type { Grant } from './held-node.ts';
 import { type LockOptions, Mutex } from './mutex.ts';
 import { runWith } from './run.ts';
 

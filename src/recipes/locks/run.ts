@@ -3,7 +3,7 @@ import type { Client } from '../../client/client.ts';
 import { type CallOptions, limitsOf } from '../../client/options.ts';
 import { unlessAborted, within, withOneDeadline } from '../../client/within.ts';
 import { cleanUp } from '../common/cleanup.ts';
-import { discardIfLost, type Grant } from './grant.ts';
+import { discardIfLost, type Grant } from './held-node.ts';
 
 /**
  * `run` waits this long for a release even if its signal has fired or its timeout is shorter, so

@@ -9,7 +9,7 @@ import {
   untilChildren,
 } from '../simulated.test-helper.ts';
 import { SharedCount } from '../values/shared-value.ts';
-import type { Grant } from './grant.ts';
+import type { Grant } from './held-node.ts';
 import { Semaphore } from './semaphore.ts';
 
 let scene: SimulatedRecipeTestbed;

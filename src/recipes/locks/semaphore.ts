@@ -1,8 +1,8 @@
 import { childPath } from '../../base/path.ts';
 import type { Client } from '../../client/client.ts';
-import type { CallOptions } from '../../client/engine.ts';
 import type { ReadOptions } from '../../client/operations.ts';
 import type { CreatedNode } from '../../client/reply.ts';
+import type { CallOptions } from '../../client/session-driver.ts';
 import { withOneDeadline } from '../../client/within.ts';
 import { waitWithinLimits } from '../common/deadline.ts';
 import { type EphemeralOptions, removeInBackground } from '../common/ephemeral.ts';
@@ -17,7 +17,7 @@ import { rankOfOwn, ranksOf } from './arrival-order.ts';
 import { awaitTurn, type Contest, type Decide, listingGate, tryTurn } from './contender.ts';
 import { curatorName } from './contender-names.ts';
 import { contenderQueueAt } from './contender-queue.ts';
-import { type Grant, HeldNode, untilHeld } from './grant.ts';
+import { type Grant, HeldNode, untilHeld } from './held-node.ts';
 import { acquiring } from './lock.ts';
 import { contendersOf, type Participant } from './participants.ts';
 import { runWith } from './run.ts';

@@ -1,9 +1,9 @@
 import { childPath } from '../../base/path.ts';
 import type { Client } from '../../client/client.ts';
 import { type As, decodeBytes, type Encodable } from '../../client/data.ts';
-import type { CallOptions } from '../../client/engine.ts';
 import { Listeners, type ListenOptions } from '../../client/listeners.ts';
 import type { NodeData } from '../../client/reply.ts';
+import type { CallOptions } from '../../client/session-driver.ts';
 import { withOneDeadline } from '../../client/within.ts';
 import { FollowedMap } from '../caches/followed-map.ts';
 import type { CacheSubscription } from '../caches/subscription.ts';

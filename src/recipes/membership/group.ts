@@ -1,8 +1,8 @@
 import { nameOf } from '../../base/path.ts';
 import type { Client } from '../../client/client.ts';
 import { type As, type Decoded, decodeBytes, type Encodable } from '../../client/data.ts';
-import type { CallOptions } from '../../client/engine.ts';
 import { inspectAsJson } from '../../client/inspect.ts';
+import type { CallOptions } from '../../client/session-driver.ts';
 import { withOneDeadline } from '../../client/within.ts';
 import { FollowedMap, type OnNodeError } from '../caches/followed-map.ts';
 import type { CacheSubscription } from '../caches/subscription.ts';

@@ -1,7 +1,6 @@
 import { parentPath } from '../../base/path.ts';
 import type { Client } from '../../client/client.ts';
 import type { Encodable } from '../../client/data.ts';
-import type { CallOptions } from '../../client/engine.ts';
 import {
   ConnectionLossError,
   NodeExistsError,
@@ -11,6 +10,7 @@ import {
 } from '../../client/errors.ts';
 import { inspectAsJson } from '../../client/inspect.ts';
 import { Listeners } from '../../client/listeners.ts';
+import type { CallOptions } from '../../client/session-driver.ts';
 import { warnOfRefusal } from '../../client/warnings.ts';
 import type { Stat } from '../../protocol/records.ts';
 import { BackgroundLoop } from '../common/background.ts';

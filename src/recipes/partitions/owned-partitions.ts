@@ -4,7 +4,7 @@ import type { BackgroundLoop } from '../common/background.ts';
 import { firstOf, pause } from '../common/waiting.ts';
 import { candidacy, isAbortOf } from '../elections/candidacy.ts';
 import { contenderQueueAt } from '../locks/contender-queue.ts';
-import type { Holding } from '../locks/grant.ts';
+import type { Holding } from '../locks/held-node.ts';
 import { MUTEX_NAMES } from '../locks/mutex.ts';
 import type { PartitionStore } from './partition-store.ts';
 

@@ -1,5 +1,5 @@
 import type { Client } from '../../client/client.ts';
-import type { CallOptions } from '../../client/engine.ts';
+import type { CallOptions } from '../../client/session-driver.ts';
 import { withOneDeadline } from '../../client/within.ts';
 import type { OnNodeError } from '../caches/followed-map.ts';
 import { cleanUp } from '../common/cleanup.ts';
@@ -12,9 +12,9 @@ import { MUTEX_NAMES } from '../locks/mutex.ts';
 import { participantsOf } from '../locks/participants.ts';
 import { PersistentNode } from '../membership/persistent-node.ts';
 import { OwnedPartitions, type PartitionTask } from './owned-partitions.ts';
-import { type PartitionMember, PlanFollower } from './partition-member.ts';
 import { type Partitions, partitionNames } from './partition-plan.ts';
 import { PartitionStore } from './partition-store.ts';
+import { type PartitionMember, PlanFollower } from './plan-follower.ts';
 
 export interface PartitionAssignmentOptions extends AclOptions {
   /**

@@ -1,8 +1,8 @@
 import { childPath } from '../../base/path.ts';
 import type { Client } from '../../client/client.ts';
-import type { CallOptions } from '../../client/engine.ts';
 import { BadVersionError, NodeExistsError, NoNodeError } from '../../client/errors.ts';
 import type { ReadOptions } from '../../client/operations.ts';
+import type { CallOptions } from '../../client/session-driver.ts';
 import { setDataIfVersion } from '../common/conditional-writes.ts';
 import { nameOfKey } from '../common/key-names.ts';
 import type { AclOptions } from '../common/options.ts';

@@ -1,4 +1,4 @@
-import type { CallOptions } from '../../client/engine.ts';
+import type { CallOptions } from '../../client/session-driver.ts';
 import { numberArgument } from '../common/options.ts';
 import { WorkQueue } from './work-queue.ts';
 

@@ -1,4 +1,4 @@
-import type { CallOptions } from '../../client/engine.ts';
+import type { CallOptions } from '../../client/session-driver.ts';
 import { WorkQueue } from './work-queue.ts';
 
 /** A queue that delivers the lowest priority number first: Curator's DistributedPriorityQueue. */

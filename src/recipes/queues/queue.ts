@@ -1,4 +1,4 @@
-import type { CallOptions } from '../../client/engine.ts';
+import type { CallOptions } from '../../client/session-driver.ts';
 import { WorkQueue } from './work-queue.ts';
 
 /** First in, first out. Curator calls it DistributedQueue. */

@@ -1,11 +1,11 @@
 import { childPath } from '../../base/path.ts';
 import type { Client } from '../../client/client.ts';
 import type { Codec } from '../../client/data.ts';
-import type { CallOptions } from '../../client/engine.ts';
 import { errorOf, NodeExistsError, NoNodeError, SessionExpiredError } from '../../client/errors.ts';
 import { inspectAsJson } from '../../client/inspect.ts';
 import type { ReadOptions } from '../../client/operations.ts';
 import type { CreatedNode } from '../../client/reply.ts';
+import type { CallOptions } from '../../client/session-driver.ts';
 import { unlessAborted, withOneDeadline } from '../../client/within.ts';
 import type { AclEntry } from '../../protocol/acl.ts';
 import { Err } from '../../protocol/constants.ts';
@@ -25,7 +25,7 @@ import {
 import { ranksOf } from '../locks/arrival-order.ts';
 import { awaitTurn, type Contest } from '../locks/contender.ts';
 import { contenderQueueAt } from '../locks/contender-queue.ts';
-import { discardIfLost, HeldNode, type Holding } from '../locks/grant.ts';
+import { discardIfLost, HeldNode, type Holding } from '../locks/held-node.ts';
 import { MUTEX_NAMES } from '../locks/mutex.ts';
 import { LockLostError } from '../locks/session-guard.ts';
 

@@ -1,7 +1,6 @@
 import { timeoutOf } from '../../client/call-errors.ts';
 import type { Client } from '../../client/client.ts';
 import type { Codec } from '../../client/data.ts';
-import type { CallOptions } from '../../client/engine.ts';
 import {
   BadVersionError,
   ConnectionLossError,
@@ -10,6 +9,7 @@ import {
   SessionExpiredError,
   type ZooKeeperError,
 } from '../../client/errors.ts';
+import type { CallOptions } from '../../client/session-driver.ts';
 import { withOneDeadline } from '../../client/within.ts';
 import type { AclEntry } from '../../protocol/acl.ts';
 import {

@@ -1,6 +1,6 @@
 import type { Client } from '../../client/client.ts';
 import type { Codec } from '../../client/data.ts';
-import type { CallOptions } from '../../client/engine.ts';
+import type { CallOptions } from '../../client/session-driver.ts';
 import { numberArgument, recipeOptions } from '../common/options.ts';
 import { AtomicValue, type ValueOptions } from './atomic-value.ts';
 

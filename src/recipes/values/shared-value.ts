@@ -1,10 +1,10 @@
 import type { Client } from '../../client/client.ts';
 import type { Codec } from '../../client/data.ts';
-import type { CallOptions } from '../../client/engine.ts';
 import { ClosedError } from '../../client/errors.ts';
 import { inspectAsJson } from '../../client/inspect.ts';
 import { isImmediate, Listeners, type ListenOptions, notify } from '../../client/listeners.ts';
 import type { ReadOptions } from '../../client/operations.ts';
+import type { CallOptions } from '../../client/session-driver.ts';
 import { warnOfRetry } from '../../client/warnings.ts';
 import { unlessAborted, within, withOneDeadline } from '../../client/within.ts';
 import type { OnNodeError } from '../caches/followed-map.ts';

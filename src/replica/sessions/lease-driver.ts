@@ -10,7 +10,7 @@ import type { Forwarder } from '../pipeline/forwarder.ts';
 import type { Outbox } from '../pipeline/outbox.ts';
 import type { ObserverRelay } from '../pipeline/relay.ts';
 import type { SessionAttachment } from './attachment.ts';
-import type { ConnectedSessions } from './local-sessions.ts';
+import type { ConnectedSessions } from './connected-sessions.ts';
 
 /** A client that resumes handles its held request and writes to its socket. */
 export const RESUME_COST = 25;

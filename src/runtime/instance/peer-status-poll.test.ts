@@ -1,8 +1,8 @@
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { STATUS } from '../../admin/four-letter/words.test-helper.ts';
 import { assess } from '../../admin/health/assess.ts';
-import { PeerRpcClient } from '../../cluster/transport/ask.ts';
 import { NOT_READY } from '../../cluster/transport/listener.ts';
+import { PeerRpcClient } from '../../cluster/transport/peer-rpc-client.ts';
 import { HEALTHY, serviceState } from '../../server/service/state.ts';
 import { PeerStatusPoll } from './peer-status-poll.ts';
 

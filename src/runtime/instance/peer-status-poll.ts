@@ -5,10 +5,10 @@ import { NOT_A_VOTER, type StopVerdict, type VoterReport } from '../../admin/saf
 import type { ServerStatus } from '../../admin/status.ts';
 import { sameBytes } from '../../base/bytes.ts';
 import { DecodeError, type Reader } from '../../base/reader.ts';
-import { PeerRpcClient, type RpcResult } from '../../cluster/transport/ask.ts';
 import { FrameType } from '../../cluster/transport/frames.ts';
 import { Purpose } from '../../cluster/transport/hello.ts';
 import { OTHER_SERVER } from '../../cluster/transport/listener.ts';
+import { PeerRpcClient, type RpcResult } from '../../cluster/transport/peer-rpc-client.ts';
 import type { PeerAddress } from '../../cluster/transport/peers.ts';
 import type { Clock } from '../../io/clock.ts';
 import type { QuorumSpec } from '../../paxos/quorum.ts';

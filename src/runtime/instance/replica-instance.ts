@@ -1,6 +1,6 @@
 import { EnsembleActivity } from '../../admin/activity/activity.ts';
 import type { ProcessStatus } from '../../admin/process-status.ts';
-import { SequenceOverflowMonitor } from '../../admin/sequence-counters.ts';
+import { SequenceOverflowMonitor } from '../../admin/sequence-overflow-monitor.ts';
 import type { Archiver } from '../../archive/upload/archiver.ts';
 import { sleep } from '../../io/clock.ts';
 import { startTask } from '../../io/scheduler.ts';
@@ -15,9 +15,9 @@ import type { DetectedCorruption, SnapshotHandle } from '../../storage/types.ts'
 import { createArchiver } from '../archive/archiver.ts';
 import type { ClientListener } from '../client-listener.ts';
 import { createContext, loadOf } from '../context.ts';
+import { ChangeFileBudget } from '../disk/change-file-budget.ts';
 import { handleCorruption } from '../disk/corruption.ts';
 import { DeletedFileMonitor } from '../disk/deleted-file-monitor.ts';
-import { ChangeFileBudget } from '../disk/history-budget.ts';
 import { DiskFaultPolicy } from '../disk/policy.ts';
 import { startSnapshotRetry } from '../disk/snapshot-retry.ts';
 import { ReplicaStore } from '../disk/store.ts';

@@ -1,7 +1,7 @@
 import { type Ancestor, findAncestor } from '../../cluster/lineage/ancestor.ts';
 import type { Dispute, JoinSettings, NumberedLine } from '../../cluster/lineage/dispute.ts';
+import { DivergentWriteSearch, OWN_START } from '../../cluster/lineage/divergent-write-search.ts';
 import type { Neighbor } from '../../cluster/lineage/service-plan.ts';
-import { DivergentWriteSearch, OWN_START } from '../../cluster/lineage/split-writes.ts';
 import type { NamedServer } from '../../protocol/ensemble-text.ts';
 import { hasWildcard } from '../../protocol/server-line.ts';
 import type { LocalHistoryReporter } from './history-reporter.ts';

@@ -2,7 +2,7 @@ import { hexOf, sameBytes } from '../../base/bytes.ts';
 import { distinct } from '../../cluster/admission/address-book.ts';
 import { quorumAddresses } from '../../cluster/admission/addresses.ts';
 import type { PeerNotesStore } from '../../cluster/admission/peer-notes-store.ts';
-import type { StartupWatermarks } from '../../cluster/admission/start-state.ts';
+import type { StartupWatermarks } from '../../cluster/admission/startup-watermarks.ts';
 import type { Fetcher } from '../../cluster/catch-up/fetcher.ts';
 import { parseAddress } from '../../cluster/gossip/address.ts';
 import { isDynamicObserver } from '../../cluster/observers/origin.ts';

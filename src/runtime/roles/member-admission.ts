@@ -11,7 +11,7 @@ import {
 } from '../../cluster/admission/election-plan.ts';
 import { anchorUpTo, contradicts, type HistoryOptions } from '../../cluster/admission/history.ts';
 import type { PeerNotesStore } from '../../cluster/admission/peer-notes-store.ts';
-import type { StartupWatermarks } from '../../cluster/admission/start-state.ts';
+import type { StartupWatermarks } from '../../cluster/admission/startup-watermarks.ts';
 import type { AdmissionStatus } from '../../cluster/admission/status.ts';
 import type { PeerHistory } from '../../cluster/catch-up/incoming-transfer.ts';
 import type { Candidacy } from '../../cluster/leadership/candidacy.ts';

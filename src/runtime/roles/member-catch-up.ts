@@ -4,7 +4,7 @@ import { peerAddresses } from '../../cluster/voters.ts';
 import { sameBallot } from '../../paxos/ballot.ts';
 import { NO_SERVER } from '../../protocol/server-id.ts';
 import type { Replica } from '../../replica/replica.ts';
-import { CatchUpReceiver } from './fetch-target.ts';
+import { CatchUpReceiver } from './catch-up-receiver.ts';
 import type { KnownPeers, MemberPeeringOptions } from './known-peers.ts';
 
 const ANY_PEER = NO_SERVER;

@@ -3,7 +3,7 @@ import { assert } from '../../base/assert.ts';
 import { pointsAtLog } from '../../cluster/admission/addresses.ts';
 import { initialNotes } from '../../cluster/admission/initial-notes.ts';
 import { PeerNotesStore } from '../../cluster/admission/peer-notes-store.ts';
-import { StartupWatermarks } from '../../cluster/admission/start-state.ts';
+import { StartupWatermarks } from '../../cluster/admission/startup-watermarks.ts';
 import { boundTo } from '../../cluster/admission/used-addresses.ts';
 import {
   type BootstrapDecision,

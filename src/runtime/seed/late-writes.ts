@@ -3,7 +3,7 @@ import type { ServerConfig } from '../../config/server-config.ts';
 import { unusable } from '../../datadir/unusable.ts';
 import { zooKeeperDirectories } from '../../datadir/zookeeper/directory.ts';
 import { zxidText } from '../../datadir/zookeeper/format.ts';
-import { LogAppendDetector, type LogEnd } from '../../datadir/zookeeper/log-watch.ts';
+import { LogAppendDetector, type LogEnd } from '../../datadir/zookeeper/log-append-detector.ts';
 import type { Disk } from '../../io/disk.ts';
 import { startTask } from '../../io/scheduler.ts';
 import { pathsOf, removeIfThere } from '../../storage/files.ts';

@@ -6,7 +6,7 @@ import { writeSeed } from '../../datadir/seed.ts';
 import { unusable } from '../../datadir/unusable.ts';
 import { zooKeeperDirectories } from '../../datadir/zookeeper/directory.ts';
 import { zxidText } from '../../datadir/zookeeper/format.ts';
-import { LogAppendDetector } from '../../datadir/zookeeper/log-watch.ts';
+import { LogAppendDetector } from '../../datadir/zookeeper/log-append-detector.ts';
 import type { ZooKeeperReader, ZooKeeperStatus } from '../../datadir/zookeeper/reader.ts';
 import type { Disk } from '../../io/disk.ts';
 import { isVoter } from '../../protocol/ensemble-text.ts';
@@ -20,10 +20,10 @@ import type { Platform, StartupResults, TestSettings } from '../io.ts';
 import type { Offer } from './bootstrap.ts';
 import { syncClosedWindow, type TakeOverCancelWindow } from './cancel.ts';
 import { type FencedEnd, readFencedEnd, writeFencedEnd } from './late-writes.ts';
-import { RunningZooKeeperDetector } from './open-log.ts';
 import { BACKUP_ADVICE, inspect, openReader } from './preflight.ts';
 import { preload } from './preload.ts';
 import { rehearseHandshakes, rehearseQuorumPort } from './rehearsal.ts';
+import { RunningZooKeeperDetector } from './running-zookeeper-detector.ts';
 import { removeStaleStage, TakeOverSnapshotStager } from './stage.ts';
 
 type TakeOverIo = Platform &

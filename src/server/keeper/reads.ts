@@ -5,8 +5,8 @@ import { writeMultiEnd } from '../../state/multi.ts';
 import type { State } from '../../state/state.ts';
 import type { Caller } from '../caller.ts';
 import { EMPTY_REPLY, type ExpectedReply } from '../pending.ts';
+import { LOOKUP_COST_BYTES, ReadBatchExecutor } from './read-batch-executor.ts';
 import { decodeReads, type Read } from './read-request.ts';
-import { LOOKUP_COST_BYTES, ReadBatchExecutor } from './read-run.ts';
 import { KeeperSlicedRead } from './sliced-read.ts';
 
 const WRITE_FOLLOWS =

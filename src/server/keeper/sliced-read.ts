@@ -3,11 +3,11 @@ import { DecodeError, Reader } from '../../base/reader.ts';
 import { Writer } from '../../base/writer.ts';
 import { Err, Op } from '../../protocol/constants.ts';
 import { writeMultiEnd } from '../../state/multi.ts';
-import type { ReadCaller } from '../../state/query.ts';
+import type { ReadCaller } from '../../state/state-reader.ts';
 import type { Caller } from '../caller.ts';
 import type { SlicedRead } from './large-reads.ts';
+import { ReadBatchExecutor } from './read-batch-executor.ts';
 import { decodeReads, type Read } from './read-request.ts';
-import { ReadBatchExecutor } from './read-run.ts';
 
 const TOO_LARGE =
   'read rejected: the reply exceeds its size limit; read fewer znodes at once, or add memory';

@@ -5,7 +5,7 @@ import type { Policy, Tenant } from '../../state/policy/policy.ts';
 import type { State } from '../../state/state.ts';
 import { GrowthThrottles } from './growth-throttles.ts';
 import { FairShareQueue, RateLimitQueue, type RateName } from './queues.ts';
-import { UnusedSessionLimiter } from './silent-sessions.ts';
+import { UnusedSessionLimiter } from './unused-session-limiter.ts';
 
 /** A held connection is looked after this often in the shortest session timeout. */
 const SWEEPS_PER_TIMEOUT = 24;

@@ -9,9 +9,9 @@ import { operationOf } from '../opcodes.ts';
 import { WRITE_COST_BYTES } from '../send-queue.ts';
 import type { ConnectionWait, TenantWait } from '../waits.ts';
 import type { HeldConnection, TenantAccount } from './accounts.ts';
-import { HeldRequests } from './backlog.ts';
 import { GrowthGate } from './growth-gate.ts';
 import { GrowthThrottle } from './growth-throttle.ts';
+import { HeldRequests } from './held-requests.ts';
 import { RateLimitQueue, type Waiter, type WaitQueue } from './queues.ts';
 import { requestPath } from './request-path.ts';
 

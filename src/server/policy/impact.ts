@@ -10,7 +10,7 @@ import {
 import { sessionPassword } from '../../protocol/session-password.ts';
 import { ephemeralsOf } from '../../state/ephemerals.ts';
 import { ANY_SASL_USER } from '../../state/identities.ts';
-import { type LostPermissions, LostPermissionsCache } from '../../state/policy/losses.ts';
+import { type LostPermissions, LostPermissionsCache } from '../../state/policy/lost-permissions.ts';
 import type { Policy, Tenant } from '../../state/policy/policy.ts';
 import { findPath } from '../../state/policy/subtrees.ts';
 import { isSystemSubtree } from '../../state/policy/trie.ts';

@@ -5,7 +5,7 @@ import type { Identities } from '../../state/identities.ts';
 import type { Policy, Tenant } from '../../state/policy/policy.ts';
 import type { PolicyRefusal } from '../../state/policy/refusal.ts';
 import { identityText } from '../auth.ts';
-import type { RejectedClientLogger } from '../refusals.ts';
+import type { RejectedClientLogger } from '../rejected-client-logger.ts';
 import { sessionText } from '../session-text.ts';
 import { type ClientUseRecord, type Restricted, SubtreeUseRecorder } from './use-record.ts';
 

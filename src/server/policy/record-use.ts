@@ -1,4 +1,4 @@
-// Reports writes and watches to the record of use. Reads report themselves in `state/query.ts`.
+// Reports writes and watches to the record of use. Reads report themselves in `state/state-reader.ts`.
 import { TOKEN_BYTES } from '../../base/limits.ts';
 import type { Reader } from '../../base/reader.ts';
 import { Op, Perm } from '../../protocol/constants.ts';

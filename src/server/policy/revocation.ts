@@ -1,7 +1,7 @@
 import { each, finish, SlicedWorkQueue, type Work } from '../../io/slices.ts';
 import { Perm } from '../../protocol/constants.ts';
 import { WatchMode } from '../../replica/watches/watcher.ts';
-import { type LostPermissions, LostPermissionsCache } from '../../state/policy/losses.ts';
+import { type LostPermissions, LostPermissionsCache } from '../../state/policy/lost-permissions.ts';
 import type { Policy } from '../../state/policy/policy.ts';
 import { type Caller, CLOSE_COST, type ServerView } from '../caller.ts';
 

@@ -4,13 +4,13 @@ import type { SimWorld } from '../../io/memory/world.ts';
 import type { Peer } from '../../io/network.ts';
 import { type Configuration, isVoterIn } from '../../paxos/configuration.ts';
 import { Err } from '../../protocol/constants.ts';
-import type { WorkloadClient } from '../actor.ts';
 import type { SimCluster } from '../cluster.ts';
 import type { Deployer } from '../deployer.ts';
 import type { ClientHistory } from '../history.ts';
 import type { Nemesis } from '../nemesis.ts';
 import type { SimServer } from '../server.ts';
 import type { SiteLayout } from '../sites.ts';
+import type { WorkloadClient } from '../workload-client.ts';
 
 const POLL_MS = 20;
 

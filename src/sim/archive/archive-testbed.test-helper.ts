@@ -12,12 +12,12 @@ import { EPOCH_MS } from '../../io/memory/process-clock.ts';
 import { NodeCiphers } from '../../io/node/ciphers.ts';
 import { replay } from '../../replica/replay.ts';
 import { LEVEL_SUPPORTED } from '../../state/ensemble.ts';
-import { WorkloadClient } from '../actor.ts';
 import { CLIENT_PORT } from '../config.ts';
 import { plainClient } from '../plain-client.ts';
 import type { SimServer } from '../server.ts';
 import { PLATFORM } from '../testbed.test-helper.ts';
 import { type MachineOptions, Testbed } from '../testbed.ts';
+import { WorkloadClient } from '../workload-client.ts';
 import { Bucket } from './bucket.ts';
 import { SMALL_TUNING } from './tuning.ts';
 

@@ -94,7 +94,7 @@ export const MEMBERSHIP_BUGS: readonly PlantedBug[] = [
     breaks: 'a wrong myid never evicts a member',
     edits: [
       edit(
-        'cluster/reconciler/responders.ts',
+        'cluster/reconciler/absent-voter-prober.ts',
         'this.ask(serverId, addresses)',
         "this.ask(serverId, [...addresses, { host: 'impostor', port: 2888 }])",
       ),

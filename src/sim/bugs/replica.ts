@@ -61,7 +61,7 @@ export const REPLICA_BUGS: readonly PlantedBug[] = [
       ),
       // Also remove the second safeguard: the leader drops commands that are already applied.
       edit(
-        'replica/pipeline/delivery.ts',
+        'replica/pipeline/outcome-dispatcher.ts',
         'proposals.forget(serverId, sequence);',
         'void proposals;',
       ),
@@ -127,7 +127,7 @@ export const REPLICA_BUGS: readonly PlantedBug[] = [
     breaks: 'watch events precede the changed data; ATC 2010, 2.3',
     edits: [
       edit(
-        'replica/pipeline/delivery.ts',
+        'replica/pipeline/outcome-dispatcher.ts',
         `    if (!watches.match(outcome.changes, outcome.zxid)) return false;
     this.deliverMatched(outcome, appliedMs);`,
         `    this.deliverMatched(outcome, appliedMs);

@@ -271,7 +271,7 @@ export const SESSION_BUGS: readonly PlantedBug[] = [
     breaks: 'writes of a session apply once, in order; ZooKeeper SESSION_MOVED',
     edits: [
       edit(
-        'replica/sessions/local-sessions.ts',
+        'replica/sessions/connected-sessions.ts',
         'if (before !== undefined) this.disconnect(before);',
         '',
       ),

@@ -49,7 +49,7 @@ export const TENANT_BUGS: readonly PlantedBug[] = [
     name: 'a listing shows the names that the policy hides',
     layer: 'server',
     breaks: 'no read reveals a forbidden path',
-    edits: [edit('state/query.ts', 'trieNode?.hidesChildren(tenant) === true', 'false')],
+    edits: [edit('state/state-reader.ts', 'trieNode?.hidesChildren(tenant) === true', 'false')],
     focus,
   },
   {
@@ -59,7 +59,7 @@ export const TENANT_BUGS: readonly PlantedBug[] = [
     edits: [
       edit('liveness/leases.ts', 'false;\n    this.noteActivity(lease, nowMs);', 'false;'),
       edit('liveness/leases.ts', 'nowMs;\n    this.noteActivity(lease, nowMs);', 'nowMs;'),
-      edit('server/early-pings.ts', 'leases.noteActivity(attachment, nowMs);', ''),
+      edit('server/out-of-order-ping-responder.ts', 'leases.noteActivity(attachment, nowMs);', ''),
     ],
     // In an ensemble, waiting for the leader's confirmation renews the session too.
     focus: { ...held, servers: 1, faults: ['kill'] },
@@ -68,7 +68,9 @@ export const TENANT_BUGS: readonly PlantedBug[] = [
     name: 'a ping that was answered in the backlog is answered again',
     layer: 'server',
     breaks: 'each request gets exactly one reply',
-    edits: [edit('server/early-pings.ts', 'this.answered > this.deferred;', 'false;')],
+    edits: [
+      edit('server/out-of-order-ping-responder.ts', 'this.answered > this.deferred;', 'false;'),
+    ],
     focus: held,
   },
   {

@@ -1,6 +1,6 @@
 import { vi } from 'vitest';
 import { RollbackDetector } from '../../cluster/admission/rollbacks.ts';
-import { StartupWatermarks } from '../../cluster/admission/start-state.ts';
+import { StartupWatermarks } from '../../cluster/admission/startup-watermarks.ts';
 import { Acceptor } from '../../paxos/acceptor.ts';
 import { NO_BALLOT } from '../../paxos/ballot.ts';
 import { PaxosState } from '../../paxos/core.ts';

@@ -2,7 +2,7 @@ import type { Anchor } from '../../base/anchor.ts';
 import { initialNotes } from '../../cluster/admission/initial-notes.ts';
 import { PeerNotesStore } from '../../cluster/admission/peer-notes-store.ts';
 import { RollbackDetector } from '../../cluster/admission/rollbacks.ts';
-import { StartupWatermarks } from '../../cluster/admission/start-state.ts';
+import { StartupWatermarks } from '../../cluster/admission/startup-watermarks.ts';
 import { silentLogger as logger } from '../../io/logger.ts';
 import { SimClock } from '../../io/memory/clock.ts';
 import { SimDisk } from '../../io/memory/disk.ts';

@@ -1,6 +1,6 @@
 import { Barrier } from '../../recipes/barriers/barrier.ts';
 import { DoubleBarrier } from '../../recipes/barriers/double-barrier.ts';
-import type { Holding } from '../../recipes/locks/grant.ts';
+import type { Holding } from '../../recipes/locks/held-node.ts';
 import { Mutex } from '../../recipes/locks/mutex.ts';
 import {
   type Exercise,

@@ -1,7 +1,7 @@
 import { json } from '../../client/data.ts';
 import { UnimplementedError } from '../../client/errors.ts';
 import { LeaderLatch } from '../../recipes/elections/leader-latch.ts';
-import type { Holding } from '../../recipes/locks/grant.ts';
+import type { Holding } from '../../recipes/locks/held-node.ts';
 import { Mutex } from '../../recipes/locks/mutex.ts';
 import { ReadWriteLock } from '../../recipes/locks/read-write-lock.ts';
 import { Semaphore } from '../../recipes/locks/semaphore.ts';

@@ -1,11 +1,11 @@
 import { Prng } from '../../base/prng.ts';
 import { SimProcess } from '../../io/memory/process.ts';
-import { WorkloadClient } from '../actor.ts';
 import { SimCluster, type SimClusterOptions } from '../cluster.ts';
 import { plainClient } from '../plain-client.ts';
 import type { SimServer } from '../server.ts';
 import { PLATFORM } from '../testbed.test-helper.ts';
 import { Testbed } from '../testbed.ts';
+import { WorkloadClient } from '../workload-client.ts';
 
 export const FORMED_US = 2_000_000;
 export const CLIENT_TIMEOUT_MS = 4_000;

@@ -1,12 +1,12 @@
 import { beforeAll, describe, expect, it } from 'vitest';
 import { Prng } from '../../base/prng.ts';
 import { SimProcess } from '../../io/memory/process.ts';
-import { WorkloadClient } from '../actor.ts';
 import { SimCluster } from '../cluster.ts';
 import { plainClient } from '../plain-client.ts';
 import type { SimServer } from '../server.ts';
 import { PLATFORM } from '../testbed.test-helper.ts';
 import { Testbed } from '../testbed.ts';
+import { WorkloadClient } from '../workload-client.ts';
 
 const SEED = 11;
 const WRITES = 300;

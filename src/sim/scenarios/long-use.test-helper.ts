@@ -4,7 +4,6 @@ import { type Census, growingTables } from '../../base/testing/census.ts';
 import { SimProcess } from '../../io/memory/process.ts';
 import { CreateMode, Err, Op, Perm } from '../../protocol/constants.ts';
 import { LEVEL_SUPPORTED } from '../../state/ensemble.ts';
-import { createRequest, WorkloadClient } from '../actor.ts';
 import { ARCHIVE_URL } from '../archive/archive-testbed.test-helper.ts';
 import { Bucket } from '../archive/bucket.ts';
 import { SMALL_TUNING } from '../archive/tuning.ts';
@@ -17,6 +16,7 @@ import { changePolicies } from '../tenant-workload.ts';
 import { PLATFORM, realClient } from '../testbed.test-helper.ts';
 import { Testbed } from '../testbed.ts';
 import { act, STEP_NAMES } from '../workload.ts';
+import { createRequest, WorkloadClient } from '../workload-client.ts';
 
 const ROUNDS = 16;
 const ROUND_SECONDS = 2;

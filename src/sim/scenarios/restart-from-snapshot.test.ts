@@ -7,12 +7,12 @@ import type { DiskErrorCode } from '../../io/disk.ts';
 import type { DiskOperation } from '../../io/memory/disk.ts';
 import { SimProcess } from '../../io/memory/process.ts';
 import type { Peer } from '../../io/network.ts';
-import { WorkloadClient } from '../actor.ts';
 import { SimCluster } from '../cluster.ts';
 import { plainClient } from '../plain-client.ts';
 import type { SimServer } from '../server.ts';
 import { PLATFORM } from '../testbed.test-helper.ts';
 import { Testbed } from '../testbed.ts';
+import { WorkloadClient } from '../workload-client.ts';
 
 const SEED = 7;
 const WRITES = 300;

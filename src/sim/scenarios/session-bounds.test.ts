@@ -2,10 +2,10 @@ import { describe, expect, it } from 'vitest';
 import { CreateMode, Err } from '../../protocol/constants.ts';
 import { CommandKind } from '../../state/command.ts';
 import { LEVEL_SUPPORTED } from '../../state/ensemble.ts';
-import type { WorkloadClient } from '../actor.ts';
 import { commandsOf } from '../commands.ts';
 import { stall } from '../disk-timing.ts';
 import type { SimServer } from '../server.ts';
+import type { WorkloadClient } from '../workload-client.ts';
 import { Bench, FORMED_US } from './bench.test-helper.ts';
 
 const TICK_MS = 500;

@@ -1,8 +1,8 @@
 import { SimProcess } from '../../io/memory/process.ts';
 import { Err } from '../../protocol/constants.ts';
 import type { RecordOf } from '../../protocol/records.ts';
-import { WorkloadClient } from '../actor.ts';
 import { plainClient } from '../plain-client.ts';
+import { WorkloadClient } from '../workload-client.ts';
 import { peerOf } from './commands.test-helper.ts';
 import type { Deployment } from './deployment.test-helper.ts';
 

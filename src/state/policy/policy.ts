@@ -9,7 +9,7 @@ import {
   type TenantEntry,
 } from '../../protocol/policy.ts';
 import type { Identities } from '../identities.ts';
-import { TenantMatcher } from './members.ts';
+import { TenantMatcher } from './tenant-matcher.ts';
 import { PolicyTrie } from './trie.ts';
 import { type Grantee, SEE } from './trie-node.ts';
 import { findMistake } from './validate.ts';

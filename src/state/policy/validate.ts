@@ -16,7 +16,7 @@ import {
 } from '../../protocol/policy.ts';
 import { isDistinguishedName } from '../distinguished-name.ts';
 import { isCidr } from '../ip.ts';
-import { parseMember } from './members.ts';
+import { parseMember } from './tenant-matcher.ts';
 import { isSystemSubtree } from './trie.ts';
 
 export interface Mistake {

@@ -9,8 +9,8 @@ import { CommandFlag, CommandKind } from '../command.ts';
 import { Identities } from '../identities.ts';
 import { StateLoader } from '../loader.ts';
 import type { ApplyOutcome } from '../outcome.ts';
-import type { ReadCaller } from '../query.ts';
 import { State } from '../state.ts';
+import type { ReadCaller } from '../state-reader.ts';
 import {
   type CommandInput,
   type Entry,

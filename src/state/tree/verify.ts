@@ -1,6 +1,6 @@
 import { sipHash32 } from '../../base/siphash.ts';
+import { ArenaSlotOwnership } from './arena-slot-ownership.ts';
 import { checkSnapshot, rejectSnapshot } from './check.ts';
-import { ArenaSlotOwnership } from './claims.ts';
 import { dataBytesOf, H_COUNT, H_DIGEST_HIGH, H_DIGEST_LOW, H_ROOT } from './format.ts';
 import type { HashPartitions } from './hash-partitions.ts';
 import {

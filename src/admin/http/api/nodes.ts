@@ -12,8 +12,8 @@ import type { HttpCall } from '../call.ts';
 import { badRequest, HttpError } from '../errors.ts';
 import { AclInput } from './acl-input.ts';
 import { aclItems, aclSchema } from './acl-schema.ts';
+import { currentAcl, czxidSchema as czxid, ExpectedZnode } from './expected-znode.ts';
 import { type Route, route } from './route.ts';
-import { currentAcl, czxidSchema as czxid, ExpectedZnode } from './same-znode.ts';
 import {
   integerParameter,
   NOT_A_PATH,

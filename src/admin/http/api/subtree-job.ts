@@ -28,7 +28,7 @@ import type { AdminPort, HttpCall } from '../call.ts';
 import { asHttpError, HttpError } from '../errors.ts';
 import type { InProcessSession } from '../session.ts';
 import { JSON_LINES_TYPE } from '../socket.ts';
-import type { ExpectedZnode } from './same-znode.ts';
+import type { ExpectedZnode } from './expected-znode.ts';
 
 /** A job holds its subtree in the server's heap, and sorts it on the event loop. */
 export const JOB_ZNODES_MAX = 20_000;

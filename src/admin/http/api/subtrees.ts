@@ -16,8 +16,8 @@ import { AuthorizedTreeView } from '../tree-view.ts';
 import { AclInput, dumpAclWarnings } from './acl-input.ts';
 import { aclSchema } from './acl-schema.ts';
 import { dumpSchema } from './dump-schema.ts';
+import { czxidSchema as czxid, ExpectedZnode } from './expected-znode.ts';
 import { type Route, readBody, route } from './route.ts';
-import { czxidSchema as czxid, ExpectedZnode } from './same-znode.ts';
 import { pathSchema, when } from './schemas.ts';
 import { deleteRecursively } from './subtree-delete.ts';
 import {

@@ -4,9 +4,9 @@ import type { ServerConfig } from '../../../config/server-config.ts';
 import type { Logger } from '../../../io/logger.ts';
 import { helpOf } from '../../metrics/help.ts';
 import type { ProcessStatus } from '../../process-status.ts';
+import { BeanTranslator, exposition, type MetricSample } from './bean-translator.ts';
 import { beansOf } from './beans.ts';
 import { parseRules, readRulesFile, UnsupportedSecurityError } from './rules.ts';
-import { BeanTranslator, exposition, type MetricSample } from './series.ts';
 
 const OWN_HELP: Readonly<Record<string, string>> = {
   jmx_scrape_duration_seconds: 'Duration of this scrape',

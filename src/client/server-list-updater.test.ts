@@ -7,10 +7,10 @@ import { NodeClock } from '../io/node/clock.ts';
 import { Dialer } from '../io/node/dialer.ts';
 import { TestEnsemble as GossipingEnsemble } from '../runtime/ensemble.test-helper.ts';
 import type { Client } from './client.ts';
-import type { SessionDriver } from './engine.ts';
 import { membersIn } from './member-list.ts';
-import { ServerListUpdater } from './members.ts';
 import { connectClient } from './open.ts';
+import { ServerListUpdater } from './server-list-updater.ts';
+import type { SessionDriver } from './session-driver.ts';
 
 async function start(options: TestOptions = {}): Promise<TestEnsemble> {
   const ensemble = await startEnsemble(3, options);

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { DigestHistory } from './digest-points.ts';
+import { DigestHistory } from './digest-history.ts';
 
 function zxids(points: DigestHistory): number[] {
   const list: number[] = [];

@@ -1,9 +1,9 @@
 import type { Clock } from '../../io/clock.ts';
 import { ID_BYTES } from '../../state/membership.ts';
-import { PeerRpcClient } from '../transport/ask.ts';
 import { FrameType } from '../transport/frames.ts';
 import { Purpose } from '../transport/hello.ts';
 import type { Acceptance, PeerIo, PeerListener } from '../transport/listener.ts';
+import { PeerRpcClient } from '../transport/peer-rpc-client.ts';
 import { addressKeyOf, type MemberAddress } from './key-exchange.ts';
 
 /** One failure proves nothing: the peer may be exiting. A second follows only if it still sends. */

@@ -1,6 +1,6 @@
 import type { Ballot } from './ballot.ts';
 import type { Message } from './messages.ts';
-import { isCheck } from './promise-checks.ts';
+import { isCheck } from './promise-revalidation.ts';
 
 /**
  * The ballots whose election began after this replica learned that it was rolled back. Its promise

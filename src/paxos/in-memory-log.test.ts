@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { InMemoryLog } from './slots.ts';
+import { InMemoryLog } from './in-memory-log.ts';
 import { endOf, logOf, part } from './solo.test-helper.ts';
 
 const slotsOf = (): InMemoryLog => new InMemoryLog(endOf('ab'), part('ab', 'cde').entries);

@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest';
+import { BeanTranslator, exposition } from './bean-translator.ts';
 import type { Bean } from './beans.ts';
 import { namesBean } from './object-name.ts';
 import { parseRules } from './rules.ts';
-import { BeanTranslator, exposition } from './series.ts';
 
 const BEANS: Bean[] = [
   { path: ['Server_id1'], attributes: { PacketsSent: 7, Version: 'a "b"\n' } },

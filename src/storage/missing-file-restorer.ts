@@ -1,8 +1,8 @@
 import { listIfThere } from './files.ts';
 import type { LogWriter } from './log.ts';
+import { MetadataFileCopies } from './metadata-file-copies.ts';
 import type { StorageParts } from './parts.ts';
 import { indexAfter, type Segment } from './segment.ts';
-import { MetadataFileCopies } from './small-files.ts';
 import type { Snapshots } from './snapshots.ts';
 import { isFormatted, SUPERBLOCK_COPIES, superblockName } from './superblock.ts';
 

@@ -1,8 +1,8 @@
 import { childPath } from '../../base/path.ts';
 import type { Client } from '../../client/client.ts';
-import type { CallOptions } from '../../client/engine.ts';
 import { NodeExistsError, NoNodeError, SessionExpiredError } from '../../client/errors.ts';
 import type { CreatedNode } from '../../client/reply.ts';
+import type { CallOptions } from '../../client/session-driver.ts';
 import { unlessAborted } from '../../client/within.ts';
 import { cleanUp } from '../common/cleanup.ts';
 import { tooLate, withinLimits } from '../common/deadline.ts';
@@ -11,7 +11,7 @@ import { retryOnTransientError, UNLIMITED } from '../common/waiting.ts';
 import { withToken } from './arrival-order.ts';
 import type { Contest } from './contender.ts';
 import { announceReplacement } from './contender-queue.ts';
-import { discardIfLost, type Grant, HeldNode } from './grant.ts';
+import { discardIfLost, type Grant, HeldNode } from './held-node.ts';
 import { LockLostError } from './session-guard.ts';
 
 export interface WriteGrant extends Grant {

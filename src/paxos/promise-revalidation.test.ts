@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { quorumsOf } from './configuration.ts';
-import { needsCheck, PromiseRevalidation } from './promise-checks.ts';
+import { needsCheck, PromiseRevalidation } from './promise-revalidation.ts';
 import { configuration, FIVE } from './solo.test-helper.ts';
 
 it.each([

@@ -1,9 +1,9 @@
 import { parentPath } from '../../base/path.ts';
 import type { Client } from '../../client/client.ts';
-import type { CallOptions } from '../../client/engine.ts';
 import { NoNodeError } from '../../client/errors.ts';
 import { inspectAsJson } from '../../client/inspect.ts';
 import type { CreatedNode } from '../../client/reply.ts';
+import type { CallOptions } from '../../client/session-driver.ts';
 import { warnOfRetry } from '../../client/warnings.ts';
 import { cleanUp } from '../common/cleanup.ts';
 import { awaitCleanup } from '../common/deadline.ts';

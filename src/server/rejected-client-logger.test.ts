@@ -4,7 +4,7 @@ import { type LogFields, silentLogger } from '../io/logger.ts';
 import { Op } from '../protocol/constants.ts';
 import type { ServerLimits } from './context.ts';
 import { OutputPool } from './output-pool.ts';
-import { RejectedClientLogger } from './refusals.ts';
+import { RejectedClientLogger } from './rejected-client-logger.ts';
 import { connectRequest, createBody, pathBody, request } from './server.test-helper.ts';
 import { TestServer } from './test-server.test-helper.ts';
 

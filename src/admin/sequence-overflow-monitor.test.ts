@@ -3,7 +3,7 @@ import { utf8Encode } from '../base/utf8.ts';
 import { silentLogger } from '../io/logger.ts';
 import { Shrinker } from '../state/tree/shrinker.ts';
 import { Tree } from '../state/tree/tree.ts';
-import { SequenceOverflowMonitor } from './sequence-counters.ts';
+import { SequenceOverflowMonitor } from './sequence-overflow-monitor.ts';
 
 function watched() {
   const tree = new Tree({ seed: [1, 2] });

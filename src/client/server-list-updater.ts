@@ -3,9 +3,9 @@ import type { Peer } from '../io/network.ts';
 import { ask } from './ask.ts';
 import { choose, type ServerChoice } from './choice.ts';
 import { isAmong } from './core/hosts.ts';
-import type { CallOptions, SessionDriver } from './engine.ts';
 import { joinedIn, type MemberServer, membersIn } from './member-list.ts';
 import type { Operations } from './operations.ts';
+import type { CallOptions, SessionDriver } from './session-driver.ts';
 import { warnOfRetry } from './warnings.ts';
 
 export interface FollowOptions extends CallOptions {

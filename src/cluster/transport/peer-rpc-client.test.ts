@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { SimClock } from '../../io/memory/clock.ts';
-import { PeerRpcClient } from './ask.ts';
+import { PeerRpcClient } from './peer-rpc-client.ts';
 import { peerTime } from './peer-timeouts.test-helper.ts';
 
 /** A question whose handshakes begin at `reachedMs`, and whose dial may fail after 3.5 s. */

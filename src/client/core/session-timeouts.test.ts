@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { Prng } from '../../base/prng.ts';
-import { SessionTimeouts } from './liveness.ts';
+import { SessionTimeouts } from './session-timeouts.ts';
 
 describe('liveness', () => {
   it('is always due at the time that nextCheckMs returned', () => {

@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest';
 import { NO_BALLOT } from './ballot.ts';
 import { EntryKind } from './entry.ts';
-import { PostRollbackBallots } from './fresh-ballots.ts';
 import type { Message } from './messages.ts';
+import { PostRollbackBallots } from './post-rollback-ballots.ts';
 import { ballot } from './solo.test-helper.ts';
 import { IDS, running } from './trio.test-helper.ts';
 

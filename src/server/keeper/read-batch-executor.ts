@@ -4,7 +4,7 @@ import { Err, Op } from '../../protocol/constants.ts';
 import { WatchMode } from '../../replica/watches/watcher.ts';
 import { KeeperListings } from '../../state/listings.ts';
 import { writeMultiHeader } from '../../state/multi.ts';
-import type { ReadCaller } from '../../state/query.ts';
+import type { ReadCaller } from '../../state/state-reader.ts';
 import type { Caller } from '../caller.ts';
 import {
   exceedsWatchLimit,

@@ -7,7 +7,7 @@ import { PeerListener } from '../transport/listener.ts';
 import { MemoryNetwork } from '../transport/memory-network.test-helper.ts';
 import { peerTime } from '../transport/peer-timeouts.test-helper.ts';
 import { AuthFailureTracker, HOST_REFUSAL } from '../transport/rejections.ts';
-import { NewCredentialsCheck } from './handshake-check.ts';
+import { NewCredentialsCheck } from './new-credentials-check.ts';
 
 const addressOf = (serverId: number) => ({ serverId, host: `zk${serverId}`, port: 1 });
 

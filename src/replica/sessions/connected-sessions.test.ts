@@ -5,7 +5,7 @@ import { Err } from '../../protocol/constants.ts';
 import type { ApplyOutcome } from '../../state/outcome.ts';
 import { State } from '../../state/state.ts';
 import type { AttachedClient } from './attachment.ts';
-import { ConnectedSessions } from './local-sessions.ts';
+import { ConnectedSessions } from './connected-sessions.ts';
 import type { SessionIdGenerator } from './session-ids.ts';
 
 it.each([

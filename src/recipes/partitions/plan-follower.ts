@@ -1,6 +1,6 @@
-import type { CallOptions } from '../../client/engine.ts';
 import { inspectAsJson } from '../../client/inspect.ts';
 import type { ReadOptions } from '../../client/operations.ts';
+import type { CallOptions } from '../../client/session-driver.ts';
 import { BackgroundLoop } from '../common/background.ts';
 import { awaitCleanup } from '../common/deadline.ts';
 import { singleFlight } from '../common/single-flight.ts';
