@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { PassThrough } from 'node:stream';
 import { afterAll, beforeAll, describe, expect, expectTypeOf, it, vi } from 'vitest';
 import { connect } from '../entry/client.ts';
-import { TestRun } from '../runtime/running-server.test-helper.ts';
+import { TestRun } from '../test-kit/running-server.test-helper.ts';
 import type { Sendable } from './byte-stream.ts';
 import type { Client } from './client.ts';
 import { json } from './data.ts';

@@ -2,7 +2,7 @@ import { afterAll, beforeAll, describe, expect, expectTypeOf, it, vi } from 'vit
 import { connect, open } from '../entry/client.ts';
 import { Perm } from '../protocol/constants.ts';
 import type { Stat } from '../protocol/records.ts';
-import { digestOf, TestRun } from '../runtime/running-server.test-helper.ts';
+import { digestOf, TestRun } from '../test-kit/running-server.test-helper.ts';
 import type { Client } from './client.ts';
 import { type Codec, json } from './data.ts';
 import {

@@ -3,7 +3,7 @@ import { connect, NoAuthError, NoNodeError, Perm } from '../entry/client.ts';
 import { startServer } from '../entry/testing.ts';
 import { Op } from '../protocol/constants.ts';
 import { KeeperPath } from '../protocol/keeper.ts';
-import { CuttingProxy } from './client.test-helper.ts';
+import { CuttingProxy } from '../test-kit/tcp-proxy.test-helper.ts';
 import { ClientSession } from './core/session.ts';
 
 const LIKE_ZOOKEEPER = { 'quoll.keeperExtensions': false };

@@ -7,7 +7,12 @@ import pino from 'pino';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import * as q from '../entry/client.ts';
 import { ClientClock } from '../io/node/client-clock.ts';
-import { captureWarnings, entering, RecipeTestbed, soon } from '../recipes/recipes.test-helper.ts';
+import {
+  captureWarnings,
+  entering,
+  RecipeTestbed,
+  soon,
+} from '../test-kit/recipes/recipes.test-helper.ts';
 
 let scene: RecipeTestbed;
 beforeAll(async () => {

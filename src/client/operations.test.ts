@@ -4,7 +4,7 @@ import type { Network, Stream } from '../io/network.ts';
 import { NodeClock } from '../io/node/clock.ts';
 import { Dialer } from '../io/node/dialer.ts';
 import { Op, WatcherType } from '../protocol/constants.ts';
-import { TestRun } from '../runtime/running-server.test-helper.ts';
+import { TestRun } from '../test-kit/running-server.test-helper.ts';
 import { connectClient } from './open.ts';
 import { WatchQueue } from './watch.ts';
 

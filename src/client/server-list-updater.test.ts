@@ -5,7 +5,7 @@ import { startEnsemble, type TestEnsemble, type TestOptions } from '../entry/tes
 import type { Network, Stream, StreamHandler } from '../io/network.ts';
 import { NodeClock } from '../io/node/clock.ts';
 import { Dialer } from '../io/node/dialer.ts';
-import { TestEnsemble as GossipingEnsemble } from '../runtime/ensemble.test-helper.ts';
+import { TestEnsemble as GossipingEnsemble } from '../test-kit/ensemble.test-helper.ts';
 import type { Client } from './client.ts';
 import { membersIn } from './member-list.ts';
 import { connectClient } from './open.ts';

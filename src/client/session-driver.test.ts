@@ -7,7 +7,7 @@ import { connect } from '../entry/client.ts';
 import type { Network, Stream } from '../io/network.ts';
 import { NodeClock } from '../io/node/clock.ts';
 import { Dialer } from '../io/node/dialer.ts';
-import { TestRun } from '../runtime/running-server.test-helper.ts';
+import { TestRun } from '../test-kit/running-server.test-helper.ts';
 import { connectClient, type World } from './open.ts';
 
 let run: TestRun;

@@ -8,9 +8,9 @@ import { NodeDisk } from '../io/node/disk.ts';
 import { NodeSecrets } from '../io/node/secrets.ts';
 import { compareBallots } from '../paxos/ballot.ts';
 import { Err, Op } from '../protocol/constants.ts';
-import { ensembleOf, type TestEnsemble } from '../runtime/ensemble.test-helper.ts';
-import { freePorts, Said, TestRun } from '../runtime/running-server.test-helper.ts';
 import { type Frame, pathBody, request } from '../server/server.test-helper.ts';
+import { ensembleOf, type TestEnsemble } from '../test-kit/ensemble.test-helper.ts';
+import { freePorts, Said, TestRun } from '../test-kit/running-server.test-helper.ts';
 import { type Rescued, rescue } from './rescue.ts';
 
 function rescued(from: string, into: string, disk: Disk = new NodeDisk()): Promise<Rescued> {

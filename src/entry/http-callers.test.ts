@@ -12,9 +12,9 @@ import type { HttpSocket } from '../admin/http/socket.ts';
 import { escapePath } from '../base/testing/platform.test-helper.ts';
 import { Op } from '../protocol/constants.ts';
 import { TestCa } from '../security/tls/certificates.test-helper.ts';
-import { treeOf } from '../subtree/subtree.test-helper.ts';
-import { type HttpClient, startHttp, superClient } from './http.test-helper.ts';
-import { httpAs, memberOf, RawSession } from './tenants.test-helper.ts';
+import { type HttpClient, startHttp, superClient } from '../test-kit/http.test-helper.ts';
+import { treeOf } from '../test-kit/subtree.test-helper.ts';
+import { httpAs, memberOf, RawSession } from '../test-kit/tenants.test-helper.ts';
 
 const VALUE = { text: 'late', version: -1 };
 const PUT = requestOf('PUT', 'node?path=/a', VALUE);

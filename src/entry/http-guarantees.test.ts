@@ -9,10 +9,16 @@ import {
   ensembleOf,
   type TestEnsemble,
   type TestNetwork,
-} from '../runtime/ensemble.test-helper.ts';
-import { TestRun } from '../runtime/running-server.test-helper.ts';
-import { type Answer, HTTP_LINES, HttpClient, startHttp, superClient } from './http.test-helper.ts';
-import { httpAs } from './tenants.test-helper.ts';
+} from '../test-kit/ensemble.test-helper.ts';
+import {
+  type Answer,
+  HTTP_LINES,
+  HttpClient,
+  startHttp,
+  superClient,
+} from '../test-kit/http.test-helper.ts';
+import { TestRun } from '../test-kit/running-server.test-helper.ts';
+import { httpAs } from '../test-kit/tenants.test-helper.ts';
 
 const READS = [
   'node?path=/held',

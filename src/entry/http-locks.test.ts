@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
-import { soon, untilChildren } from '../recipes/recipes.test-helper.ts';
+import { startHttp, superClient } from '../test-kit/http.test-helper.ts';
+import { soon, untilChildren } from '../test-kit/recipes/recipes.test-helper.ts';
 import * as q from './client.ts';
-import { startHttp, superClient } from './http.test-helper.ts';
 
 type Labelled = { readonly label: string }[];
 

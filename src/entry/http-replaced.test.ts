@@ -5,9 +5,9 @@ import { RECHECK_MS } from '../admin/http/api/expected-znode.ts';
 import { InProcessSession } from '../admin/http/session.ts';
 import { Op } from '../protocol/constants.ts';
 import { GuardAction } from '../protocol/exact.ts';
-import { exactly, treeOf } from '../subtree/subtree.test-helper.ts';
-import { startHttp, superClient } from './http.test-helper.ts';
-import { RawSession } from './tenants.test-helper.ts';
+import { startHttp, superClient } from '../test-kit/http.test-helper.ts';
+import { exactly, treeOf } from '../test-kit/subtree.test-helper.ts';
+import { RawSession } from '../test-kit/tenants.test-helper.ts';
 
 const acl = [{ scheme: 'world', id: 'anyone', perms: 'ra' }];
 const REQUESTS = {

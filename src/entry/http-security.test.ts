@@ -3,10 +3,10 @@ import { expect, it, onTestFinished } from 'vitest';
 import { endpoints } from '../admin/http/app.ts';
 import { createCommands } from '../admin/http/commands/table.ts';
 import { escapePath } from '../base/testing/platform.test-helper.ts';
-import { digestOf, freePort, TestRun } from '../runtime/running-server.test-helper.ts';
 import { ACCESS } from '../security/access.ts';
 import { TestCa } from '../security/tls/certificates.test-helper.ts';
-import { HTTP_LINES, HttpClient, startHttp, superClient } from './http.test-helper.ts';
+import { HTTP_LINES, HttpClient, startHttp, superClient } from '../test-kit/http.test-helper.ts';
+import { digestOf, freePort, TestRun } from '../test-kit/running-server.test-helper.ts';
 
 const PROTECTED = [
   ...Object.keys(ACCESS.route).filter((name) => ACCESS.route[name] !== 'open'),

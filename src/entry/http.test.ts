@@ -7,9 +7,9 @@ import type { ApiMember } from '../admin/http/api-types.ts';
 import { escapePath } from '../base/testing/platform.test-helper.ts';
 import { load } from '../config/load.test-helper.ts';
 import { silentLogger } from '../io/logger.ts';
-import { TestEnsemble } from '../runtime/ensemble.test-helper.ts';
-import { freePort, newDirectory, TestRun } from '../runtime/running-server.test-helper.ts';
-import { HTTP_LINES, HttpClient, startHttp, superClient } from './http.test-helper.ts';
+import { TestEnsemble } from '../test-kit/ensemble.test-helper.ts';
+import { HTTP_LINES, HttpClient, startHttp, superClient } from '../test-kit/http.test-helper.ts';
+import { freePort, newDirectory, TestRun } from '../test-kit/running-server.test-helper.ts';
 import { startServer } from './server.ts';
 
 const SLOW = { timeout: 30_000 };

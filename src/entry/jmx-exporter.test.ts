@@ -4,9 +4,9 @@ import { assert, expect, it, onTestFinished } from 'vitest';
 import { escapePath } from '../base/testing/platform.test-helper.ts';
 import { load } from '../config/load.test-helper.ts';
 import { silentLogger } from '../io/logger.ts';
-import { freePort, newDirectory, Said } from '../runtime/running-server.test-helper.ts';
+import { HttpClient } from '../test-kit/http.test-helper.ts';
+import { freePort, newDirectory, Said } from '../test-kit/running-server.test-helper.ts';
 import { connect } from './client.ts';
-import { HttpClient } from './http.test-helper.ts';
 import { startServer } from './server.ts';
 
 const CLOSED = 'cannot open the HTTP port; continuing without it';

@@ -2,7 +2,7 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { expect, it } from 'vitest';
 import { METRIC_GROUPS, type MetricGroup } from '../admin/metrics/descriptions.ts';
 import { ALTERNATIVES, helpOf } from '../admin/metrics/help.ts';
-import { type ServedMetric, servedMetrics } from './served-metrics.test-helper.ts';
+import { type ServedMetric, servedMetrics } from '../test-kit/served-metrics.test-helper.ts';
 
 const INTRODUCTION = `# Metrics
 

@@ -1,8 +1,8 @@
 import { readFileSync } from 'node:fs';
 import { expect, it, onTestFinished } from 'vitest';
 import { runWithStdio } from '../cli/stdio.test-helper.ts';
+import { startHttp } from '../test-kit/http.test-helper.ts';
 import { connect } from './client.ts';
-import { startHttp } from './http.test-helper.ts';
 
 it('a command and an HTTP route each keep their refusals and their audit records', async () => {
   const started = await startHttp('audit.enable=true', 'quoll.auditLogFile=$DIR/audit.log');

@@ -3,7 +3,7 @@ import { connect } from 'node:net';
 import { text } from 'node:stream/consumers';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { DiskFaultPolicy } from '../runtime/disk/policy.ts';
-import { startHttp } from './http.test-helper.ts';
+import { startHttp } from '../test-kit/http.test-helper.ts';
 
 it('health checks fail while the disk has no room to open a session', async () => {
   const { run, http } = await startHttp();

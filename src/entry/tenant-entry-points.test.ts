@@ -19,11 +19,11 @@ import {
   RULES_PATH,
 } from '../protocol/policy.ts';
 import type { RequestName } from '../protocol/traits.ts';
-import type { TestRun } from '../runtime/running-server.test-helper.ts';
 import { ACCESS } from '../security/access.ts';
 import { encodeWrite, type Write } from '../state/testing/commands.ts';
-import { type HttpClient, startHttp, superClient } from './http.test-helper.ts';
-import { httpAs, memberOf, RawSession } from './tenants.test-helper.ts';
+import { type HttpClient, startHttp, superClient } from '../test-kit/http.test-helper.ts';
+import type { TestRun } from '../test-kit/running-server.test-helper.ts';
+import { httpAs, memberOf, RawSession } from '../test-kit/tenants.test-helper.ts';
 
 const VAULT = '/teams/vault';
 /** Every name and value that only the owner may see matches this. */

@@ -1,8 +1,8 @@
 import { inspect } from 'node:util';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import * as q from '../entry/client.ts';
-import { anything, RECIPES } from './contract.test-helper.ts';
-import { captureWarnings, RecipeTestbed, soon } from './recipes.test-helper.ts';
+import { anything, RECIPES } from '../test-kit/recipes/contract.test-helper.ts';
+import { captureWarnings, RecipeTestbed, soon } from '../test-kit/recipes/recipes.test-helper.ts';
 
 let scene: RecipeTestbed;
 let zk: q.Client;

@@ -1,9 +1,8 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import type { SeenRequest } from '../client/refusing-proxy.test-helper.ts';
 import * as q from '../entry/client.ts';
 import { OP_ADJUST_SUBSCRIPTION } from '../protocol/changes.ts';
 import { Err, Op } from '../protocol/constants.ts';
-import { RECIPES } from './contract.test-helper.ts';
+import { RECIPES } from '../test-kit/recipes/contract.test-helper.ts';
 import {
   captureWarnings,
   firing,
@@ -11,7 +10,8 @@ import {
   RecipeTestbed,
   soon,
   traces,
-} from './recipes.test-helper.ts';
+} from '../test-kit/recipes/recipes.test-helper.ts';
+import type { SeenRequest } from '../test-kit/refusing-proxy.test-helper.ts';
 
 /** One refusal that recipes take for temporary, and one that they do not. */
 const CODES = [Err.systemError, Err.quotaExceeded];

@@ -1,7 +1,7 @@
 import { afterAll, afterEach, beforeAll, describe, expect, it, vi } from 'vitest';
 import { z } from 'zod';
 import * as q from '../entry/client.ts';
-import { RecipeTestbed, soon } from './recipes.test-helper.ts';
+import { RecipeTestbed, soon } from '../test-kit/recipes/recipes.test-helper.ts';
 
 let scene: RecipeTestbed;
 let zk: q.Client;

@@ -1,8 +1,14 @@
 import { getEventListeners } from 'node:events';
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
 import * as q from '../entry/client.ts';
-import { anything, type Finish, type Limits, lead, RECIPES } from './contract.test-helper.ts';
-import { RecipeTestbed, soon, traces } from './recipes.test-helper.ts';
+import {
+  anything,
+  type Finish,
+  type Limits,
+  lead,
+  RECIPES,
+} from '../test-kit/recipes/contract.test-helper.ts';
+import { RecipeTestbed, soon, traces } from '../test-kit/recipes/recipes.test-helper.ts';
 
 /** The recipes whose state is the znode at their path. The others work below it. */
 const OWN_THEIR_PATH =

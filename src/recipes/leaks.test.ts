@@ -4,11 +4,16 @@ import { connectClient } from '../client/open.ts';
 import type { Clock } from '../io/clock.ts';
 import { NodeClock } from '../io/node/clock.ts';
 import { Dialer } from '../io/node/dialer.ts';
+import {
+  CYCLES,
+  RecipeTestbed,
+  traces,
+  untilChildren,
+} from '../test-kit/recipes/recipes.test-helper.ts';
 import { LeaderLatch } from './elections/leader-latch.ts';
 import { Mutex } from './locks/mutex.ts';
 import { ReadWriteLock } from './locks/read-write-lock.ts';
 import { Semaphore } from './locks/semaphore.ts';
-import { CYCLES, RecipeTestbed, traces, untilChildren } from './recipes.test-helper.ts';
 import { Counter } from './values/counter.ts';
 
 /** Counts the timers that are set. */

@@ -2,7 +2,12 @@
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { z } from 'zod';
 import * as q from '../entry/client.ts';
-import { entering, RecipeTestbed, soon, untilChildren } from './recipes.test-helper.ts';
+import {
+  entering,
+  RecipeTestbed,
+  soon,
+  untilChildren,
+} from '../test-kit/recipes/recipes.test-helper.ts';
 
 let scene: RecipeTestbed;
 let zk: q.Client;

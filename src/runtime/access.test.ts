@@ -13,7 +13,7 @@ import type { RequestName } from '../protocol/traits.ts';
 import { ACCESS, accessOf } from '../security/access.ts';
 import { request } from '../server/server.test-helper.ts';
 import { ANY_STAT } from '../state/testing/commands.ts';
-import { TestRun } from './running-server.test-helper.ts';
+import { TestRun } from '../test-kit/running-server.test-helper.ts';
 
 const OWNER = { acl: [{ perms: 31, scheme: 'auth', id: '' }] };
 const FIELDS = {

@@ -8,8 +8,8 @@ import { encodeMultiRequest, type MultiOp } from '../protocol/multi.ts';
 import { recordingAudit } from '../server/audit/audit.test-helper.ts';
 import { createBody, request, setBody } from '../server/server.test-helper.ts';
 import { TestServer } from '../server/test-server.test-helper.ts';
-import { raise, treeOf } from '../subtree/subtree.test-helper.ts';
-import { newDirectory, TestRun } from './running-server.test-helper.ts';
+import { newDirectory, TestRun } from '../test-kit/running-server.test-helper.ts';
+import { raise, treeOf } from '../test-kit/subtree.test-helper.ts';
 
 async function start(name = 'audit.log') {
   const directory = newDirectory();

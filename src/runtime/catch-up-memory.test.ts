@@ -4,8 +4,8 @@ import { connect } from '../entry/client.ts';
 import { State } from '../state/state.ts';
 import { TreeLoader } from '../state/tree/loader.ts';
 import type { Tree } from '../state/tree/tree.ts';
-import { ensembleOf, type TestEnsemble } from './ensemble.test-helper.ts';
-import type { TestRun } from './running-server.test-helper.ts';
+import { ensembleOf, type TestEnsemble } from '../test-kit/ensemble.test-helper.ts';
+import type { TestRun } from '../test-kit/running-server.test-helper.ts';
 
 const MIB = 2 ** 20;
 /** The limit that marks the trees of the server that catches up. */

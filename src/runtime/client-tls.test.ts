@@ -5,12 +5,12 @@ import { type ConnectionOptions, connect as connectTls } from 'node:tls';
 import { expect, it, onTestFinished } from 'vitest';
 import { escapePath, skipOnWindows } from '../base/testing/platform.test-helper.ts';
 import { connect, type TlsOptions } from '../entry/client.ts';
-import { RawSession } from '../entry/tenants.test-helper.ts';
 import { Op } from '../protocol/constants.ts';
 import { EXPIRED, TestCa } from '../security/tls/certificates.test-helper.ts';
 import { expiryOf } from '../security/tls/key-store.ts';
 import { encodeWrite } from '../state/testing/commands.ts';
-import { Client, digestOf, TestRun } from './running-server.test-helper.ts';
+import { Client, digestOf, TestRun } from '../test-kit/running-server.test-helper.ts';
+import { RawSession } from '../test-kit/tenants.test-helper.ts';
 
 const PATIENT = { timeout: 20_000 };
 

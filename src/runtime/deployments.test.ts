@@ -4,7 +4,13 @@ import { escapePath } from '../base/testing/platform.test-helper.ts';
 import { connect } from '../entry/client.ts';
 import { NodeDatagrams } from '../io/node/datagrams.ts';
 import { NodeNetwork } from '../io/node/network.ts';
-import { Client, freePorts, newDirectory, Said, TestRun } from './running-server.test-helper.ts';
+import {
+  Client,
+  freePorts,
+  newDirectory,
+  Said,
+  TestRun,
+} from '../test-kit/running-server.test-helper.ts';
 
 const PATIENT = { timeout: 60_000 };
 const SLOW = { timeout: 600_000 };

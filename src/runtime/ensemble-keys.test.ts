@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { Err, Op } from '../protocol/constants.ts';
 import { pathBody } from '../server/server.test-helper.ts';
-import { ensembleOf, type TestEnsemble } from './ensemble.test-helper.ts';
+import { ensembleOf, type TestEnsemble } from '../test-kit/ensemble.test-helper.ts';
 
 /** Whether the remaining server can write after all others have stopped. */
 async function writesAlone(ensemble: TestEnsemble, left: number): Promise<boolean> {

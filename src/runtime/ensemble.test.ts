@@ -2,9 +2,9 @@ import { readFileSync, rmSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
 import { Err, Op } from '../protocol/constants.ts';
 import { pathBody } from '../server/server.test-helper.ts';
-import { ensembleOf } from './ensemble.test-helper.ts';
+import { ensembleOf } from '../test-kit/ensemble.test-helper.ts';
+import type { Client, TestRun } from '../test-kit/running-server.test-helper.ts';
 import { localAccessPath, parseLocalAccess } from './local-access.ts';
-import type { Client, TestRun } from './running-server.test-helper.ts';
 
 const NOT_SERVING = 'This ZooKeeper instance is not currently serving requests';
 async function lineOf(run: TestRun, word: string, start: string): Promise<string | undefined> {

@@ -6,8 +6,8 @@ import { join } from 'node:path';
 import { afterEach, describe, expect, it } from 'vitest';
 import { escapePath } from '../base/testing/platform.test-helper.ts';
 import { Err } from '../protocol/constants.ts';
-import { TestEnsemble } from './ensemble.test-helper.ts';
-import { freePort, TestRun } from './running-server.test-helper.ts';
+import { TestEnsemble } from '../test-kit/ensemble.test-helper.ts';
+import { freePort, TestRun } from '../test-kit/running-server.test-helper.ts';
 
 const ends: (() => Promise<void> | void)[] = [];
 

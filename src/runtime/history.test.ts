@@ -1,7 +1,7 @@
 import { cpSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { expect, it, onTestFinished } from 'vitest';
 import { type Client, connect } from '../entry/client.ts';
-import { newDirectory, TestRun } from './running-server.test-helper.ts';
+import { newDirectory, TestRun } from '../test-kit/running-server.test-helper.ts';
 
 const fileIn = (directory: string) => `${directory}/data/quoll/change-history`;
 

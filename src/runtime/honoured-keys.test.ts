@@ -8,7 +8,12 @@ import { sasl } from '../config/keys/sasl.ts';
 import { CONFIG_KEYS } from '../config/keys.ts';
 import { Err, Op } from '../protocol/constants.ts';
 import { createBody, pathBody, request, setBody } from '../server/server.test-helper.ts';
-import { digestOf, freePort, newDirectory, TestRun } from './running-server.test-helper.ts';
+import {
+  digestOf,
+  freePort,
+  newDirectory,
+  TestRun,
+} from '../test-kit/running-server.test-helper.ts';
 
 type Outcome = unknown;
 

@@ -3,8 +3,8 @@ import { afterEach, describe, expect, it, onTestFinished } from 'vitest';
 import { escapePath } from '../base/testing/platform.test-helper.ts';
 import { Err, Op } from '../protocol/constants.ts';
 import { pathBody } from '../server/server.test-helper.ts';
-import { TestEnsemble } from './ensemble.test-helper.ts';
-import { freePort, newDirectory, TestRun } from './running-server.test-helper.ts';
+import { TestEnsemble } from '../test-kit/ensemble.test-helper.ts';
+import { freePort, newDirectory, TestRun } from '../test-kit/running-server.test-helper.ts';
 
 const running: TestEnsemble[] = [];
 

@@ -1,6 +1,6 @@
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { ensembleOf } from './ensemble.test-helper.ts';
-import { TestRun } from './running-server.test-helper.ts';
+import { ensembleOf } from '../test-kit/ensemble.test-helper.ts';
+import { TestRun } from '../test-kit/running-server.test-helper.ts';
 
 const WORDS = '4lw.commands.whitelist=mntr,ftfl,apiv,lgif,csnp,rqld,ydld';
 

@@ -2,8 +2,8 @@ import { mkdirSync, readFileSync } from 'node:fs';
 import { expect, it } from 'vitest';
 import { expectMode } from '../base/testing/platform.test-helper.ts';
 import { Err } from '../protocol/constants.ts';
+import { newDirectory, TestRun } from '../test-kit/running-server.test-helper.ts';
 import { localAccessPath, parseLocalAccess } from './local-access.ts';
-import { newDirectory, TestRun } from './running-server.test-helper.ts';
 
 function accessIn(directory: string) {
   return parseLocalAccess(readFileSync(localAccessPath(`${directory}/data`), 'utf8'));

@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import { Err, Op } from '../protocol/constants.ts';
 import { pathBody } from '../server/server.test-helper.ts';
 import { Level } from '../state/ensemble.ts';
-import { ensembleOf } from './ensemble.test-helper.ts';
+import { ensembleOf } from '../test-kit/ensemble.test-helper.ts';
 
 it('the old connection of a moved session reads, cannot write, and ends with the session', async () => {
   const ensemble = await ensembleOf();

@@ -2,8 +2,8 @@ import { copyFileSync, writeFileSync } from 'node:fs';
 import { expect, it } from 'vitest';
 import { escapePath } from '../base/testing/platform.test-helper.ts';
 import { TestCa } from '../security/tls/certificates.test-helper.ts';
-import { ensembleOf, type TestEnsemble } from './ensemble.test-helper.ts';
-import type { TestRun } from './running-server.test-helper.ts';
+import { ensembleOf, type TestEnsemble } from '../test-kit/ensemble.test-helper.ts';
+import type { TestRun } from '../test-kit/running-server.test-helper.ts';
 
 const PATIENT = { timeout: 120_000, interval: 200 };
 const SLOW = { timeout: 600_000 };

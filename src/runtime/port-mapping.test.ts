@@ -2,8 +2,8 @@ import { rmSync } from 'node:fs';
 import { createServer, connect as dial } from 'node:net';
 import { expect, it, onTestFinished } from 'vitest';
 import { connect } from '../entry/client.ts';
-import { TestNetwork } from './ensemble.test-helper.ts';
-import { freePorts, newDirectory, TestRun } from './running-server.test-helper.ts';
+import { TestNetwork } from '../test-kit/ensemble.test-helper.ts';
+import { freePorts, newDirectory, TestRun } from '../test-kit/running-server.test-helper.ts';
 
 const PATIENT = { timeout: 30_000 };
 const SLOW = { timeout: 120_000 };

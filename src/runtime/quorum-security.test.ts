@@ -15,8 +15,8 @@ import { Op } from '../protocol/constants.ts';
 import { EXPIRED, TestCa } from '../security/tls/certificates.test-helper.ts';
 import { encodeOperatorRequest } from '../server/operator-request.ts';
 import { pathBody, setBody } from '../server/server.test-helper.ts';
-import { ensembleOf, type TestEnsemble } from './ensemble.test-helper.ts';
-import { freePorts, type TestRun } from './running-server.test-helper.ts';
+import { ensembleOf, type TestEnsemble } from '../test-kit/ensemble.test-helper.ts';
+import { freePorts, type TestRun } from '../test-kit/running-server.test-helper.ts';
 import { RoleStart } from './startup/act.ts';
 
 const JAAS = `QuorumServer { a.DigestLoginModule required user_peer="secret"; };

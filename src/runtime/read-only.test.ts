@@ -2,8 +2,8 @@ import { afterEach, describe, expect, it } from 'vitest';
 import type { Writer } from '../base/writer.ts';
 import { Err, Op } from '../protocol/constants.ts';
 import { createBody, pathBody, setBody } from '../server/server.test-helper.ts';
-import { TestEnsemble } from './ensemble.test-helper.ts';
-import type { Client, TestRun } from './running-server.test-helper.ts';
+import { TestEnsemble } from '../test-kit/ensemble.test-helper.ts';
+import type { Client, TestRun } from '../test-kit/running-server.test-helper.ts';
 
 /** Read-only mode begins after two seconds, and the other limits outlast a pause of the process. */
 const TIMING = ['tickTime=500', 'syncLimit=30', 'maxSessionTimeout=30000'];

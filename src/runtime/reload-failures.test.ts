@@ -2,7 +2,7 @@ import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { expect, it, onTestFinished } from 'vitest';
 import { propertyLine } from '../base/properties.ts';
 import { TestCa } from '../security/tls/certificates.test-helper.ts';
-import { TestRun } from './running-server.test-helper.ts';
+import { TestRun } from '../test-kit/running-server.test-helper.ts';
 
 it('reports each secret file that is missing or invalid until it is put back', async () => {
   const ca = await TestCa.create();

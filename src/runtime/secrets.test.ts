@@ -12,7 +12,7 @@ import { startServer } from '../entry/server.ts';
 import { Dialer } from '../io/node/dialer.ts';
 import { ACCESS } from '../security/access.ts';
 import { TestCa } from '../security/tls/certificates.test-helper.ts';
-import { digestOf } from './running-server.test-helper.ts';
+import { digestOf } from '../test-kit/running-server.test-helper.ts';
 
 /** Every planted secret contains it. */
 const MARKER = 'PlantedMarker';

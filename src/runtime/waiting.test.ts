@@ -1,7 +1,13 @@
 import { rmSync } from 'node:fs';
 import { connect } from 'node:net';
 import { expect, it, onTestFinished } from 'vitest';
-import { freePort, freePorts, newDirectory, Said, TestRun } from './running-server.test-helper.ts';
+import {
+  freePort,
+  freePorts,
+  newDirectory,
+  Said,
+  TestRun,
+} from '../test-kit/running-server.test-helper.ts';
 
 /** Starts a server, and stops it once it has logged what it waits for. */
 async function startAndStop(

@@ -3,6 +3,7 @@ import { Reader } from '../base/reader.ts';
 import { utf8Encode } from '../base/utf8.ts';
 import { Writer } from '../base/writer.ts';
 import { type Clock, sleep } from '../io/clock.ts';
+import { FrameBuffer } from '../io/memory/frame-buffer.ts';
 import type { Network, Peer, Stream, StreamHandler } from '../io/network.ts';
 import { decodeRecord } from '../protocol/codec.ts';
 import { Err, Op, Xid } from '../protocol/constants.ts';
@@ -11,7 +12,6 @@ import type { RecordOf } from '../protocol/records.ts';
 import { traitsOf } from '../protocol/traits.ts';
 import { AbandonedConnection } from './abandoned-connection.ts';
 import { ClientWatches, watchKindOf } from './client-watches.ts';
-import { FrameBuffer } from './frame-buffer.ts';
 import type { Call, ClientHistory } from './history.ts';
 import { ReplyOrderChecker } from './reply-order.ts';
 

@@ -1,4 +1,5 @@
 import { Writer } from '../base/writer.ts';
+import { FrameBuffer } from '../io/memory/frame-buffer.ts';
 import { type NetworkWorld, SimNetwork } from '../io/memory/network.ts';
 import { SimProcess } from '../io/memory/process.ts';
 import type { Peer, Stream, StreamHandler } from '../io/network.ts';
@@ -6,7 +7,6 @@ import { Op } from '../protocol/constants.ts';
 import { encodeRecordFrame, encodeRequest } from '../protocol/frames.ts';
 import { SimCluster } from './cluster.ts';
 import { CLIENT_PORT } from './config.ts';
-import { FrameBuffer } from './frame-buffer.ts';
 import { plainClient } from './plain-client.ts';
 import type { SimPlatform } from './server.ts';
 import { Testbed } from './testbed.ts';

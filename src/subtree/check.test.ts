@@ -1,8 +1,8 @@
 import { afterAll, describe, expect, it } from 'vitest';
 import { connect } from '../entry/client.ts';
 import { startServer } from '../entry/testing.ts';
+import { build, contents, plain, treeOf } from '../test-kit/subtree.test-helper.ts';
 import { moveSubtree } from './move.ts';
-import { build, contents, plain, treeOf } from './subtree.test-helper.ts';
 import type { TreeClient } from './tree.ts';
 import { copySubtree } from './write.ts';
 

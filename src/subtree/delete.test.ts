@@ -1,8 +1,8 @@
 import { afterAll, describe, expect, it, vi } from 'vitest';
 import { connect } from '../entry/client.ts';
 import { startServer } from '../entry/testing.ts';
+import { treeOf } from '../test-kit/subtree.test-helper.ts';
 import { deleteSubtree } from './delete.ts';
-import { treeOf } from './subtree.test-helper.ts';
 
 vi.mock('../base/limits.ts', async (original) => ({
   ...(await original()),

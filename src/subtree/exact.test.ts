@@ -4,13 +4,20 @@ import { VERSION_MIN } from '../base/znode-version.ts';
 import { connect } from '../entry/client.ts';
 import { startServer } from '../entry/testing.ts';
 import { GuardAction } from '../protocol/exact.ts';
+import {
+  build,
+  exactly,
+  intercepted,
+  plain,
+  raise,
+  treeOf,
+} from '../test-kit/subtree.test-helper.ts';
 import { dumpLines, isExactDump, parseDump } from './dump-file.ts';
 import { SubtreeError } from './errors.ts';
 import { releaseGuards } from './guard.ts';
 import { moveSubtree } from './move.ts';
 import { sortByPath } from './pace.ts';
 import { readSubtree } from './read.ts';
-import { build, exactly, intercepted, plain, raise, treeOf } from './subtree.test-helper.ts';
 import { applyUndo, checkUndo, planUndo } from './undo.ts';
 import { copySubtree, writeSubtree } from './write.ts';
 

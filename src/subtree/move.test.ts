@@ -1,8 +1,8 @@
 import { afterAll, describe, expect, it } from 'vitest';
 import { connect } from '../entry/client.ts';
 import { startServer } from '../entry/testing.ts';
+import { build, contents, intercepted, treeOf } from '../test-kit/subtree.test-helper.ts';
 import { moveSubtree } from './move.ts';
-import { build, contents, intercepted, treeOf } from './subtree.test-helper.ts';
 
 const server = await startServer({ config: { enforceQuota: true } });
 const zk = await connect(server.connectString);

@@ -1,13 +1,13 @@
 import { afterAll, describe, expect, it } from 'vitest';
 import { connect } from '../entry/client.ts';
 import { startServer } from '../entry/testing.ts';
+import { build, contents, intercepted, plain, treeOf } from '../test-kit/subtree.test-helper.ts';
 import { entryText, parseAcl } from './acl.ts';
 import { changeAcls } from './change-acl.ts';
 import { deleteSubtree } from './delete.ts';
 import { diffSubtrees } from './diff.ts';
 import { hashPasswords } from './digest.ts';
 import { readSubtree } from './read.ts';
-import { build, contents, intercepted, plain, treeOf } from './subtree.test-helper.ts';
 import { copySubtree, writeSubtree } from './write.ts';
 
 const server = await startServer();

@@ -3,7 +3,7 @@ import { mkdirSync, readdirSync, renameSync } from 'node:fs';
 import { vi } from 'vitest';
 import { escapePath } from '../../src/base/testing/platform.test-helper.ts';
 import { connect } from '../../src/entry/client.ts';
-import { TestRun } from '../../src/runtime/running-server.test-helper.ts';
+import { TestRun } from '../../src/test-kit/running-server.test-helper.ts';
 import type { SweepRow } from './contract.ts';
 import { asSuper, awaitingEffect } from './operator-rows.ts';
 import { atFileWrite } from './stops.ts';

@@ -2,7 +2,7 @@
 import { dirname } from 'node:path';
 import { vi } from 'vitest';
 import { connect } from '../../src/entry/client.ts';
-import { TestEnsemble } from '../../src/runtime/ensemble.test-helper.ts';
+import { TestEnsemble } from '../../src/test-kit/ensemble.test-helper.ts';
 import type { SweepRow } from './contract.ts';
 import { atServerWrite } from './stops.ts';
 import { login, PATIENTLY, SERVER_CONFIG, type SweepTestbed } from './testbed.ts';

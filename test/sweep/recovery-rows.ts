@@ -2,7 +2,7 @@
 import { existsSync, renameSync, rmSync } from 'node:fs';
 import { expect } from 'vitest';
 import { runWithStdio } from '../../src/cli/stdio.test-helper.ts';
-import type { TestEnsemble } from '../../src/runtime/ensemble.test-helper.ts';
+import type { TestEnsemble } from '../../src/test-kit/ensemble.test-helper.ts';
 import type { SweepRow } from './contract.ts';
 import { asSuper, awaitingEffect, startEnsemble } from './operator-rows.ts';
 import type { SweepTestbed } from './testbed.ts';

@@ -3,10 +3,10 @@ import { join } from 'node:path';
 import { runWithStdio } from '../../src/cli/stdio.test-helper.ts';
 import { type Client, connect } from '../../src/entry/client.ts';
 import type { AclEntry } from '../../src/protocol/acl.ts';
-import { digestOf, TestRun } from '../../src/runtime/running-server.test-helper.ts';
 import { entryText } from '../../src/subtree/acl.ts';
 import { readSubtree } from '../../src/subtree/read.ts';
-import { treeOf } from '../../src/subtree/subtree.test-helper.ts';
+import { digestOf, TestRun } from '../../src/test-kit/running-server.test-helper.ts';
+import { treeOf } from '../../src/test-kit/subtree.test-helper.ts';
 import { WriteRelay } from './relay.ts';
 
 /** Of every user. No command may print it. */

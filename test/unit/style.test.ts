@@ -12,7 +12,7 @@ const CORES = ['base', 'protocol', 'state', 'paxos', 'gossip', 'liveness'];
 const ENGINE = [...CORES, 'io', 'security', 'config', 'storage', 'history', 'replica'];
 const SERVER = [...ENGINE, 'server', 'cluster', 'datadir', 'archive', 'admin', 'runtime'];
 
-/** What each folder may import beside itself. `testing` helpers and tests are free. */
+/** What each folder may import beside itself. Test helpers follow `LAYERS`, and tests are free. */
 const IMPORTS: Record<string, readonly string[]> = {
   base: [],
   protocol: ['base'],
@@ -42,6 +42,10 @@ const IMPORTS: Record<string, readonly string[]> = {
   entry: [...SERVER, 'client', 'recipes', 'testing', 'problems'],
   cli: [...SERVER, 'client', 'recipes', 'subtree', 'entry', 'problems'],
 };
+
+/** The folders from the lowest layer up, as the table in ARCHITECTURE.md lists them. */
+const LAYERS: string[] =
+  readFileSync(join(SRC, '../ARCHITECTURE.md'), 'utf8').match(/(?<=^\| \[`)[\w-]+(?=\/`)/gm) ?? [];
 
 const PURE = [
   ...CORES,
@@ -166,7 +170,21 @@ describe('style', () => {
     expect(wrong).toEqual([]);
   });
 
-  it.each(Object.keys(IMPORTS))('has no import cycle in %s', (folder) => {
+  it('keeps test helpers from importing a higher layer', () => {
+    expect(new Set(LAYERS)).toEqual(new Set(sources.map(({ folder }) => folder)));
+    const layerOf = (name: string): number => LAYERS.indexOf(name.split('/')[0] ?? '');
+    const wrong = sources
+      .filter(({ name, isTest }) => isTest && !name.endsWith('.test.ts'))
+      .flatMap((source) =>
+        imports(source)
+          .map((target) => posix.join(source.name, '..', target))
+          .filter((target) => layerOf(target) > layerOf(source.name))
+          .map((target) => `${source.name} imports ${target}`),
+      );
+    expect(wrong).toEqual([]);
+  });
+
+  it.each(LAYERS)('has no import cycle in %s', (folder) => {
     expect(importCycles(folder)).toEqual([]);
   });
 

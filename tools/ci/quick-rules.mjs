@@ -27,6 +27,7 @@ export const RULES = [
   ['src/client/', 'package/examples ensemble/locks'],
   ['src/recipes/', 'package/examples ensemble/locks'],
   ['src/testing/', 'package/examples'],
+  ['src/test-kit/', ''],
   ['src/entry/', 'package/examples package/tarball'],
   ['src/cli/', 'package/tutorial operators/status operators/terminal'],
   ['src/console/', 'operators/console'],

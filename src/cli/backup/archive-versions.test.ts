@@ -5,7 +5,7 @@ import type { AddressInfo } from 'node:net';
 import { buffer } from 'node:stream/consumers';
 import { afterAll, beforeAll, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { connect } from '../../entry/client.ts';
-import { newDirectory, Said, TestRun } from '../../runtime/running-server.test-helper.ts';
+import { newDirectory, Said, TestRun } from '../../test-kit/running-server.test-helper.ts';
 import { runWithStdio } from '../stdio.test-helper.ts';
 
 type Reply = readonly [status: number, body: string];

@@ -13,7 +13,7 @@ import { unpackDirectory } from '../../../test/lib/packed-directory.mjs';
 import { Archive } from '../../archive/archive.ts';
 import { escapePath, withSlashes } from '../../base/testing/platform.test-helper.ts';
 import { connect } from '../../entry/client.ts';
-import { newDirectory, TestRun } from '../../runtime/running-server.test-helper.ts';
+import { newDirectory, TestRun } from '../../test-kit/running-server.test-helper.ts';
 import { runWithStdio } from '../stdio.test-helper.ts';
 
 const KEY = `${'k'.repeat(42)}A=`;

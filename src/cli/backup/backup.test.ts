@@ -18,8 +18,8 @@ import { TransactionLogBuilder } from '../../datadir/zookeeper/testing/history.t
 import { connect } from '../../entry/client.ts';
 import { Dialer } from '../../io/node/dialer.ts';
 import { readFile } from '../../io/node/machine.ts';
-import { TestRun } from '../../runtime/running-server.test-helper.ts';
 import { TestCa } from '../../security/tls/certificates.test-helper.ts';
+import { TestRun } from '../../test-kit/running-server.test-helper.ts';
 import { offlineIo } from '../data-files/offline.ts';
 import { runWithStdio } from '../stdio.test-helper.ts';
 import { ran } from '../terminal.test-helper.ts';

@@ -4,10 +4,10 @@ import { z } from 'zod';
 import { connect, LiveConfig, SharedMap } from '../../entry/client.ts';
 import { OPEN_ACL } from '../../protocol/acl.ts';
 import { addDeleteIfVersion, setDataIfVersion } from '../../recipes/common/conditional-writes.ts';
-import { TestRun } from '../../runtime/running-server.test-helper.ts';
 import { changeAcls } from '../../subtree/change-acl.ts';
-import { treeOf } from '../../subtree/subtree.test-helper.ts';
 import { copySubtree } from '../../subtree/write.ts';
+import { TestRun } from '../../test-kit/running-server.test-helper.ts';
+import { treeOf } from '../../test-kit/subtree.test-helper.ts';
 
 const run = await TestRun.start([]);
 const server = `127.0.0.1:${run.server.port}`;

@@ -1,13 +1,13 @@
 import { readFileSync } from 'node:fs';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { connect } from '../../entry/client.ts';
-import { HTTP_LINES, HttpClient, startHttp } from '../../entry/http.test-helper.ts';
-import { httpAs, memberOf, RawSession } from '../../entry/tenants.test-helper.ts';
 import { Op } from '../../protocol/constants.ts';
-import { ensembleOf, type TestEnsemble } from '../../runtime/ensemble.test-helper.ts';
-import type { TestRun } from '../../runtime/running-server.test-helper.ts';
 import { Connection } from '../../server/connection.ts';
 import { pathBody } from '../../server/server.test-helper.ts';
+import { ensembleOf, type TestEnsemble } from '../../test-kit/ensemble.test-helper.ts';
+import { HTTP_LINES, HttpClient, startHttp } from '../../test-kit/http.test-helper.ts';
+import type { TestRun } from '../../test-kit/running-server.test-helper.ts';
+import { httpAs, memberOf, RawSession } from '../../test-kit/tenants.test-helper.ts';
 import { runWithStdio } from '../stdio.test-helper.ts';
 
 const SLOW = { timeout: 30_000 };

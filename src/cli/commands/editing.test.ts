@@ -5,8 +5,8 @@ import { afterAll, afterEach, beforeEach, describe, expect, it, vi } from 'vites
 import { expectMode, skipOnWindows, splitWords } from '../../base/testing/platform.test-helper.ts';
 import { connect } from '../../entry/client.ts';
 import { startServer } from '../../entry/testing.ts';
-import { newDirectory } from '../../runtime/running-server.test-helper.ts';
-import { build, contents } from '../../subtree/subtree.test-helper.ts';
+import { newDirectory } from '../../test-kit/running-server.test-helper.ts';
+import { build, contents } from '../../test-kit/subtree.test-helper.ts';
 import { runWithStdio } from '../stdio.test-helper.ts';
 
 const [server, other] = await Promise.all([startServer(), startServer()]);

@@ -1,7 +1,7 @@
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { Client } from '../../client/client.ts';
-import { startHttp, superClient } from '../../entry/http.test-helper.ts';
 import { problemsNamed } from '../../problems/catalogue.ts';
+import { startHttp, superClient } from '../../test-kit/http.test-helper.ts';
 import { runWithStdio } from '../stdio.test-helper.ts';
 
 const GUILTY = '/teams/b/app/jobs';

@@ -3,7 +3,7 @@ import { afterAll, expect, it, vi } from 'vitest';
 import { Prng } from '../../base/prng.ts';
 import { connect } from '../../entry/client.ts';
 import { startServer } from '../../entry/testing.ts';
-import { build, contents, exactly, raise } from '../../subtree/subtree.test-helper.ts';
+import { build, contents, exactly, raise } from '../../test-kit/subtree.test-helper.ts';
 import { runWithStdio } from '../stdio.test-helper.ts';
 import { Kept } from '../terminal.test-helper.ts';
 

@@ -3,12 +3,12 @@ import { writeFileSync } from 'node:fs';
 import { afterAll, expect, it, onTestFinished, vi } from 'vitest';
 import { errorOf } from '../../client/errors.ts';
 import { connect } from '../../entry/client.ts';
-import { memberOf, RawSession } from '../../entry/tenants.test-helper.ts';
 import { Err, Op } from '../../protocol/constants.ts';
 import { GuardAction } from '../../protocol/exact.ts';
-import { TestRun } from '../../runtime/running-server.test-helper.ts';
 import { rulesOf } from '../../subtree/policy.ts';
-import { build, contents, treeOf } from '../../subtree/subtree.test-helper.ts';
+import { TestRun } from '../../test-kit/running-server.test-helper.ts';
+import { build, contents, treeOf } from '../../test-kit/subtree.test-helper.ts';
+import { memberOf, RawSession } from '../../test-kit/tenants.test-helper.ts';
 import { runWithStdio } from '../stdio.test-helper.ts';
 
 const SUPER = 'DigestAuthenticationProvider.superDigest=super:xQJmxLMiHGwaqBvst5y6rkB6HQs=';

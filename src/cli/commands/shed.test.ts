@@ -2,8 +2,8 @@ import { readFileSync } from 'node:fs';
 import { expect, it, onTestFinished } from 'vitest';
 import { splitWords } from '../../base/testing/platform.test-helper.ts';
 import { connect } from '../../entry/client.ts';
-import { HTTP_LINES, HttpClient, startHttp } from '../../entry/http.test-helper.ts';
-import { ensembleOf } from '../../runtime/ensemble.test-helper.ts';
+import { ensembleOf } from '../../test-kit/ensemble.test-helper.ts';
+import { HTTP_LINES, HttpClient, startHttp } from '../../test-kit/http.test-helper.ts';
 import { runWithStdio } from '../stdio.test-helper.ts';
 
 const SLOW = { timeout: 30_000 };

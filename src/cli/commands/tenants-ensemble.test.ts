@@ -1,10 +1,10 @@
 import { writeFileSync } from 'node:fs';
 import { expect, it } from 'vitest';
-import { memberOf, RawSession } from '../../entry/tenants.test-helper.ts';
 import { Err, Op } from '../../protocol/constants.ts';
-import { ensembleOf } from '../../runtime/ensemble.test-helper.ts';
-import { digestOf, type TestRun } from '../../runtime/running-server.test-helper.ts';
 import { pathBody } from '../../server/server.test-helper.ts';
+import { ensembleOf } from '../../test-kit/ensemble.test-helper.ts';
+import { digestOf, type TestRun } from '../../test-kit/running-server.test-helper.ts';
+import { memberOf, RawSession } from '../../test-kit/tenants.test-helper.ts';
 import { runWithStdio } from '../stdio.test-helper.ts';
 
 const SUPER = `DigestAuthenticationProvider.superDigest=${digestOf('super', 'pw')}`;

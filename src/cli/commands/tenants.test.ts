@@ -3,12 +3,12 @@ import { PassThrough } from 'node:stream';
 import { expect, it, onTestFinished } from 'vitest';
 import { escapePath } from '../../base/testing/platform.test-helper.ts';
 import { connect } from '../../entry/client.ts';
-import { startHttp } from '../../entry/http.test-helper.ts';
-import { httpAs, memberOf, RawSession } from '../../entry/tenants.test-helper.ts';
 import { CreateMode, Err, Op } from '../../protocol/constants.ts';
 import type { PolicyDocument } from '../../protocol/policy.ts';
-import { newDirectory, TestRun } from '../../runtime/running-server.test-helper.ts';
 import { pathBody } from '../../server/server.test-helper.ts';
+import { startHttp } from '../../test-kit/http.test-helper.ts';
+import { newDirectory, TestRun } from '../../test-kit/running-server.test-helper.ts';
+import { httpAs, memberOf, RawSession } from '../../test-kit/tenants.test-helper.ts';
 import { runWithStdio } from '../stdio.test-helper.ts';
 
 const TENANTS = [{ name: 'shop', members: [memberOf('shop')] }];

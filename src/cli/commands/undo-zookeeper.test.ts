@@ -3,9 +3,9 @@ import { expect, it, onTestFinished } from 'vitest';
 import { TransactionLogBuilder, writeFiles } from '../../datadir/zookeeper/testing/history.ts';
 import { connect } from '../../entry/client.ts';
 import { NodeDisk } from '../../io/node/disk.ts';
-import { newDirectory, TestRun } from '../../runtime/running-server.test-helper.ts';
 import { FENCE_NAME } from '../../storage/zookeeper-fence.ts';
-import { contents } from '../../subtree/subtree.test-helper.ts';
+import { newDirectory, TestRun } from '../../test-kit/running-server.test-helper.ts';
+import { contents } from '../../test-kit/subtree.test-helper.ts';
 import { runWithStdio } from '../stdio.test-helper.ts';
 
 const quoll = (...args: string[]) => runWithStdio(args);

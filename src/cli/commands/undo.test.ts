@@ -4,8 +4,8 @@ import { gzipSync } from 'node:zlib';
 import { afterAll, expect, it, vi } from 'vitest';
 import { escapePath } from '../../base/testing/platform.test-helper.ts';
 import { connect } from '../../entry/client.ts';
-import { newDirectory, TestRun } from '../../runtime/running-server.test-helper.ts';
-import { build, contents, exactly, raise } from '../../subtree/subtree.test-helper.ts';
+import { newDirectory, TestRun } from '../../test-kit/running-server.test-helper.ts';
+import { build, contents, exactly, raise } from '../../test-kit/subtree.test-helper.ts';
 import { runWithStdio } from '../stdio.test-helper.ts';
 import { Kept } from '../terminal.test-helper.ts';
 

@@ -2,8 +2,8 @@ import { afterAll, expect, it, vi } from 'vitest';
 import { z } from 'zod';
 import { VERSION_MAX, VERSION_MIN } from '../../base/znode-version.ts';
 import { AtomicValue, connect, json, LiveConfig, SharedValue } from '../../entry/client.ts';
-import { TestRun } from '../../runtime/running-server.test-helper.ts';
-import { exactly } from '../../subtree/subtree.test-helper.ts';
+import { TestRun } from '../../test-kit/running-server.test-helper.ts';
+import { exactly } from '../../test-kit/subtree.test-helper.ts';
 import { runWithStdio } from '../stdio.test-helper.ts';
 import { Kept } from '../terminal.test-helper.ts';
 

@@ -4,7 +4,7 @@ import { Command } from 'commander';
 import { expect, it, onTestFinished } from 'vitest';
 import { expectMode } from '../../base/testing/platform.test-helper.ts';
 import { connect } from '../../entry/client.ts';
-import { newDirectory, TestRun } from '../../runtime/running-server.test-helper.ts';
+import { newDirectory, TestRun } from '../../test-kit/running-server.test-helper.ts';
 import { registerCerts } from '../commands/certs.ts';
 import { layOut } from '../ensemble/ensemble-files.ts';
 import { type CertsRequest, createCertificates } from './certs.ts';

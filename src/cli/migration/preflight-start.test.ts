@@ -8,11 +8,11 @@ import { TransactionLogBuilder, writeFiles } from '../../datadir/zookeeper/testi
 import { startServer } from '../../entry/server.ts';
 import { silentLogger } from '../../io/logger.ts';
 import { NodeDisk } from '../../io/node/disk.ts';
-import { TestRun } from '../../runtime/running-server.test-helper.ts';
 import { issue } from '../../security/tls/certificate-authority.ts';
 import { EXPIRED, type Issued, TestCa } from '../../security/tls/certificates.test-helper.ts';
 import { pemOf } from '../../security/tls/key-store.ts';
 import { fencePath } from '../../storage/zookeeper-fence.ts';
+import { TestRun } from '../../test-kit/running-server.test-helper.ts';
 import { loadProcessConfig } from '../configuration/load-config.ts';
 import { ran } from '../terminal.test-helper.ts';
 import { runPreflight } from './preflight.ts';

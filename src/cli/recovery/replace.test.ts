@@ -7,7 +7,7 @@ import { Dialer } from '../../io/node/dialer.ts';
 import { decodeRecord, encodeRecord } from '../../protocol/codec.ts';
 import { Err, Op, Xid } from '../../protocol/constants.ts';
 import type { RecordOf } from '../../protocol/records.ts';
-import { TestRun } from '../../runtime/running-server.test-helper.ts';
+import { TestRun } from '../../test-kit/running-server.test-helper.ts';
 import type { AdminHost } from '../connection/admin-target.ts';
 import { loadAuthentication } from '../connection/authentication.ts';
 import type { AuthArguments } from '../connection/options.ts';

@@ -3,8 +3,8 @@ import { TransactionLogBuilder, writeFiles } from '../../datadir/zookeeper/testi
 import { connect } from '../../entry/client.ts';
 import { NodeDisk } from '../../io/node/disk.ts';
 import { Op } from '../../protocol/constants.ts';
-import { newDirectory, TestRun } from '../../runtime/running-server.test-helper.ts';
 import { encodeAcl } from '../../state/acl.ts';
+import { newDirectory, TestRun } from '../../test-kit/running-server.test-helper.ts';
 import { runWithStdio } from '../stdio.test-helper.ts';
 
 const COUNTER = 2_000_000_000;

@@ -5,7 +5,7 @@ import {
   inSimulatedTime,
   replaceSession,
   SimulatedRecipeTestbed,
-} from '../simulated.test-helper.ts';
+} from '../../test-kit/recipes/simulated.test-helper.ts';
 import { Barrier } from './barrier.ts';
 
 let scene: SimulatedRecipeTestbed;

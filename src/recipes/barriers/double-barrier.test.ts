@@ -7,7 +7,7 @@ import {
   REACTION_MS,
   SimulatedRecipeTestbed,
   untilChildren,
-} from '../simulated.test-helper.ts';
+} from '../../test-kit/recipes/simulated.test-helper.ts';
 import { DoubleBarrier } from './double-barrier.ts';
 
 let scene: SimulatedRecipeTestbed;

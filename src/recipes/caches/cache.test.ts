@@ -3,8 +3,8 @@ import type { Client } from '../../client/client.ts';
 import { ClosedError, OperationTimeoutError } from '../../client/errors.ts';
 import type { NodeData } from '../../client/reply.ts';
 import { connect, open, Perm } from '../../entry/client.ts';
-import { digestOf, TestRun } from '../../runtime/running-server.test-helper.ts';
-import { CYCLES, MECHANISMS, traces } from '../recipes.test-helper.ts';
+import { CYCLES, MECHANISMS, traces } from '../../test-kit/recipes/recipes.test-helper.ts';
+import { digestOf, TestRun } from '../../test-kit/running-server.test-helper.ts';
 import { Cache } from './cache.ts';
 import type { Change } from './change-queue.ts';
 

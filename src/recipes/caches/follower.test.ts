@@ -2,10 +2,15 @@ import { describe, expect, vi } from 'vitest';
 import type { Client } from '../../client/client.ts';
 import { ClosedError, NoAuthError, OperationTimeoutError } from '../../client/errors.ts';
 import { Perm } from '../../entry/client.ts';
-import { digestOf } from '../../runtime/running-server.test-helper.ts';
+import { entering, MECHANISMS } from '../../test-kit/recipes/recipes.test-helper.ts';
+import {
+  inSimulatedTime,
+  pass,
+  SimulatedRecipeTestbed,
+  soon,
+} from '../../test-kit/recipes/simulated.test-helper.ts';
+import { digestOf } from '../../test-kit/running-server.test-helper.ts';
 import { Cluster } from '../membership/cluster.ts';
-import { entering, MECHANISMS } from '../recipes.test-helper.ts';
-import { inSimulatedTime, pass, SimulatedRecipeTestbed, soon } from '../simulated.test-helper.ts';
 import { SharedMap } from '../values/shared-map.ts';
 import { Cache } from './cache.ts';
 import type { LiveMap } from './live-map.ts';

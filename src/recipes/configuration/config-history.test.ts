@@ -3,8 +3,12 @@ import { z } from 'zod';
 import type { Client } from '../../client/client.ts';
 import { NoAuthError, NoNodeError } from '../../client/errors.ts';
 import { Perm } from '../../entry/client.ts';
-import { digestOf } from '../../runtime/running-server.test-helper.ts';
-import { captureWarnings, RecipeTestbed, soon } from '../recipes.test-helper.ts';
+import {
+  captureWarnings,
+  RecipeTestbed,
+  soon,
+} from '../../test-kit/recipes/recipes.test-helper.ts';
+import { digestOf } from '../../test-kit/running-server.test-helper.ts';
 import { InvalidConfigError, LiveConfig } from './live-config.ts';
 
 /** Seconds in the document, milliseconds in the value. */

@@ -3,7 +3,13 @@ import { z } from 'zod';
 import { ChangeStream } from '../../client/changes/stream.ts';
 import type { Client } from '../../client/client.ts';
 import { NoNodeError } from '../../client/errors.ts';
-import { CYCLES, MECHANISMS, RecipeTestbed, soon, traces } from '../recipes.test-helper.ts';
+import {
+  CYCLES,
+  MECHANISMS,
+  RecipeTestbed,
+  soon,
+  traces,
+} from '../../test-kit/recipes/recipes.test-helper.ts';
 import { InvalidConfigError, LiveConfig } from './live-config.ts';
 import type { StandardSchema } from './standard-schema.ts';
 

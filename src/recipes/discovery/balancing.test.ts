@@ -12,7 +12,7 @@ import {
   serviceFetch,
   weighted,
 } from '../../entry/client.ts';
-import { RecipeTestbed, soon } from '../recipes.test-helper.ts';
+import { RecipeTestbed, soon } from '../../test-kit/recipes/recipes.test-helper.ts';
 
 const address = '127.0.0.1';
 const first: Strategy = (instances) => instances[0] as never;

@@ -1,12 +1,12 @@
 import { expect } from 'vitest';
 import { OperationTimeoutError } from '../../client/errors.ts';
-import { captureWarnings } from '../recipes.test-helper.ts';
+import { captureWarnings } from '../../test-kit/recipes/recipes.test-helper.ts';
 import {
   inSimulatedTime,
   pass,
   REACTION_MS,
   SimulatedRecipeTestbed,
-} from '../simulated.test-helper.ts';
+} from '../../test-kit/recipes/simulated.test-helper.ts';
 import { Service } from './service.ts';
 
 const it = inSimulatedTime();

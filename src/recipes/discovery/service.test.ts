@@ -3,7 +3,7 @@ import type { AddressInfo } from 'node:net';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import type { Client } from '../../client/client.ts';
 import { BadArgumentsError } from '../../client/errors.ts';
-import { CYCLES, RecipeTestbed, soon, traces } from '../recipes.test-helper.ts';
+import { CYCLES, RecipeTestbed, soon, traces } from '../../test-kit/recipes/recipes.test-helper.ts';
 import { Balancer, NoInstanceError } from './balancer.ts';
 import type { Registration } from './registration.ts';
 import { Service } from './service.ts';

@@ -2,14 +2,14 @@ import { describe, expect } from 'vitest';
 import type { Client } from '../../client/client.ts';
 import { NoAuthError } from '../../client/errors.ts';
 import { Perm } from '../../protocol/constants.ts';
-import { firing } from '../recipes.test-helper.ts';
+import { firing } from '../../test-kit/recipes/recipes.test-helper.ts';
 import {
   inSimulatedTime,
   pass,
   REACTION_MS,
   SimulatedRecipeTestbed,
   untilChildren,
-} from '../simulated.test-helper.ts';
+} from '../../test-kit/recipes/simulated.test-helper.ts';
 import { LeaderLatch } from './leader-latch.ts';
 
 let scene: SimulatedRecipeTestbed;

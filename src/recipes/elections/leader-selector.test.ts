@@ -3,8 +3,7 @@ import { describe, expect, vi } from 'vitest';
 import type { Client } from '../../client/client.ts';
 import { unlessAborted } from '../../client/within.ts';
 import { Perm } from '../../protocol/constants.ts';
-import type { Holding } from '../locks/held-node.ts';
-import { firing } from '../recipes.test-helper.ts';
+import { firing } from '../../test-kit/recipes/recipes.test-helper.ts';
 import {
   inSimulatedTime,
   pass,
@@ -12,7 +11,8 @@ import {
   replaceSession,
   SimulatedRecipeTestbed,
   soon,
-} from '../simulated.test-helper.ts';
+} from '../../test-kit/recipes/simulated.test-helper.ts';
+import type { Holding } from '../locks/held-node.ts';
 import { LeaderSelector } from './leader-selector.ts';
 
 let scene: SimulatedRecipeTestbed;

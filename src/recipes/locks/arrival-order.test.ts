@@ -1,12 +1,7 @@
 import { describe, expect, vi } from 'vitest';
 import type { Client } from '../../client/client.ts';
 import { json } from '../../client/data.ts';
-import { DoubleBarrier } from '../barriers/double-barrier.ts';
-import { LeaderLatch } from '../elections/leader-latch.ts';
-import { PriorityQueue } from '../queues/priority-queue.ts';
-import { Queue } from '../queues/queue.ts';
-import { captureWarnings } from '../recipes.test-helper.ts';
-import { setCounter } from '../sequence.test-helper.ts';
+import { captureWarnings } from '../../test-kit/recipes/recipes.test-helper.ts';
 import {
   expectWaiting,
   inSimulatedTime,
@@ -14,7 +9,12 @@ import {
   REACTION_MS,
   SimulatedRecipeTestbed,
   untilChildren,
-} from '../simulated.test-helper.ts';
+} from '../../test-kit/recipes/simulated.test-helper.ts';
+import { DoubleBarrier } from '../barriers/double-barrier.ts';
+import { LeaderLatch } from '../elections/leader-latch.ts';
+import { PriorityQueue } from '../queues/priority-queue.ts';
+import { Queue } from '../queues/queue.ts';
+import { setCounter } from '../sequence.test-helper.ts';
 import { Mutex } from './mutex.ts';
 import { ReadWriteLock } from './read-write-lock.ts';
 import { Semaphore } from './semaphore.ts';

@@ -1,15 +1,20 @@
 import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
-import type { CuttingProxy } from '../../client/client.test-helper.ts';
 import type { Client } from '../../client/client.ts';
 import { json } from '../../client/data.ts';
 import type { CallOptions } from '../../client/options.ts';
 import { unlessAborted } from '../../client/within.ts';
+import {
+  entering,
+  RecipeTestbed,
+  soon,
+  untilChildren,
+} from '../../test-kit/recipes/recipes.test-helper.ts';
+import type { CuttingProxy } from '../../test-kit/tcp-proxy.test-helper.ts';
 import { Barrier } from '../barriers/barrier.ts';
 import { withinLimits } from '../common/deadline.ts';
 import { LeaderLatch } from '../elections/leader-latch.ts';
 import { LeaderSelector } from '../elections/leader-selector.ts';
 import { Queue } from '../queues/queue.ts';
-import { entering, RecipeTestbed, soon, untilChildren } from '../recipes.test-helper.ts';
 import type { Lock } from './lock.ts';
 import { Mutex } from './mutex.ts';
 import { ReadWriteLock } from './read-write-lock.ts';

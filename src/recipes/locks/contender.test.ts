@@ -6,8 +6,8 @@ import {
   pass,
   REACTION_MS,
   SimulatedRecipeTestbed,
-} from '../simulated.test-helper.ts';
-import type { SimulatedProxy } from '../simulated-proxy.test-helper.ts';
+} from '../../test-kit/recipes/simulated.test-helper.ts';
+import type { SimulatedProxy } from '../../test-kit/recipes/simulated-proxy.test-helper.ts';
 import { Mutex } from './mutex.ts';
 
 let scene: SimulatedRecipeTestbed;

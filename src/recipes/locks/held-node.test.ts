@@ -1,7 +1,7 @@
 import { afterAll, afterEach, beforeAll, describe, expect, it, vi } from 'vitest';
 import * as q from '../../entry/client.ts';
-import { lead } from '../contract.test-helper.ts';
-import { RecipeTestbed, soon, traces } from '../recipes.test-helper.ts';
+import { lead } from '../../test-kit/recipes/contract.test-helper.ts';
+import { RecipeTestbed, soon, traces } from '../../test-kit/recipes/recipes.test-helper.ts';
 
 let scene: RecipeTestbed;
 beforeAll(async () => {

@@ -2,7 +2,7 @@ import { describe, expect, vi } from 'vitest';
 import type { Client } from '../../client/client.ts';
 import { ClosedError, errorOf, OperationTimeoutError } from '../../client/errors.ts';
 import { Err } from '../../protocol/constants.ts';
-import { entering, firing } from '../recipes.test-helper.ts';
+import { entering, firing } from '../../test-kit/recipes/recipes.test-helper.ts';
 import {
   expectWaiting,
   inSimulatedTime,
@@ -12,7 +12,7 @@ import {
   SimulatedRecipeTestbed,
   soon,
   untilChildren,
-} from '../simulated.test-helper.ts';
+} from '../../test-kit/recipes/simulated.test-helper.ts';
 import { Mutex } from './mutex.ts';
 import { LockLostError } from './session-guard.ts';
 

@@ -7,7 +7,7 @@ import {
   inSimulatedTime,
   SimulatedRecipeTestbed,
   untilChildren,
-} from '../simulated.test-helper.ts';
+} from '../../test-kit/recipes/simulated.test-helper.ts';
 import { ReadWriteLock } from './read-write-lock.ts';
 import { LockLostError } from './session-guard.ts';
 

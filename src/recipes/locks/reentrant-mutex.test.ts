@@ -1,11 +1,11 @@
 import { describe, expect, vi } from 'vitest';
 import type { Client } from '../../client/client.ts';
-import { firing } from '../recipes.test-helper.ts';
+import { firing } from '../../test-kit/recipes/recipes.test-helper.ts';
 import {
   expectWaiting,
   inSimulatedTime,
   SimulatedRecipeTestbed,
-} from '../simulated.test-helper.ts';
+} from '../../test-kit/recipes/simulated.test-helper.ts';
 import { Mutex } from './mutex.ts';
 import { ReentrantMutex } from './reentrant-mutex.ts';
 import { LockLostError } from './session-guard.ts';

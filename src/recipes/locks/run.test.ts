@@ -2,7 +2,11 @@ import { afterAll, afterEach, beforeAll, describe, expect, it, vi } from 'vitest
 import { errorOf } from '../../client/errors.ts';
 import * as q from '../../entry/client.ts';
 import { Err } from '../../protocol/constants.ts';
-import { captureWarnings, RecipeTestbed, soon } from '../recipes.test-helper.ts';
+import {
+  captureWarnings,
+  RecipeTestbed,
+  soon,
+} from '../../test-kit/recipes/recipes.test-helper.ts';
 
 let scene: RecipeTestbed;
 let zk: q.Client;

@@ -7,7 +7,7 @@ import {
   REACTION_MS,
   SimulatedRecipeTestbed,
   untilChildren,
-} from '../simulated.test-helper.ts';
+} from '../../test-kit/recipes/simulated.test-helper.ts';
 import { SharedCount } from '../values/shared-value.ts';
 import type { Grant } from './held-node.ts';
 import { Semaphore } from './semaphore.ts';

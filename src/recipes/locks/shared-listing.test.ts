@@ -5,7 +5,7 @@ import {
   inSimulatedTime,
   SimulatedRecipeTestbed,
   untilChildren,
-} from '../simulated.test-helper.ts';
+} from '../../test-kit/recipes/simulated.test-helper.ts';
 import { Mutex } from './mutex.ts';
 import { ReadWriteLock } from './read-write-lock.ts';
 

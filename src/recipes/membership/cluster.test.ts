@@ -1,12 +1,12 @@
 import { describe, expect } from 'vitest';
-import { CYCLES, traces } from '../recipes.test-helper.ts';
+import { CYCLES, traces } from '../../test-kit/recipes/recipes.test-helper.ts';
 import {
   inSimulatedTime,
   pass,
   REACTION_MS,
   SimulatedRecipeTestbed,
   soon,
-} from '../simulated.test-helper.ts';
+} from '../../test-kit/recipes/simulated.test-helper.ts';
 import { Cluster } from './cluster.ts';
 
 let scene: SimulatedRecipeTestbed;

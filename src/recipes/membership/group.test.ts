@@ -1,7 +1,10 @@
 import { describe, expect } from 'vitest';
 import type { Client } from '../../client/client.ts';
-import { CYCLES, traces } from '../recipes.test-helper.ts';
-import { inSimulatedTime, SimulatedRecipeTestbed } from '../simulated.test-helper.ts';
+import { CYCLES, traces } from '../../test-kit/recipes/recipes.test-helper.ts';
+import {
+  inSimulatedTime,
+  SimulatedRecipeTestbed,
+} from '../../test-kit/recipes/simulated.test-helper.ts';
 import { Group } from './group.ts';
 
 let scene: SimulatedRecipeTestbed;

@@ -9,7 +9,7 @@ import {
   type ZooKeeperError,
 } from '../../client/errors.ts';
 import { Err, Perm } from '../../protocol/constants.ts';
-import { CYCLES, entering, traces } from '../recipes.test-helper.ts';
+import { CYCLES, entering, traces } from '../../test-kit/recipes/recipes.test-helper.ts';
 import {
   expectWaiting,
   inSimulatedTime,
@@ -17,7 +17,7 @@ import {
   REACTION_MS,
   SimulatedRecipeTestbed,
   soon,
-} from '../simulated.test-helper.ts';
+} from '../../test-kit/recipes/simulated.test-helper.ts';
 import { PersistentNode } from './persistent-node.ts';
 
 let scene: SimulatedRecipeTestbed;

@@ -1,6 +1,6 @@
 import { describe, expect, vi } from 'vitest';
 import * as q from '../../entry/client.ts';
-import { firing, traces } from '../recipes.test-helper.ts';
+import { firing, traces } from '../../test-kit/recipes/recipes.test-helper.ts';
 import {
   expectWaiting,
   inSimulatedTime,
@@ -8,7 +8,7 @@ import {
   REACTION_MS,
   SimulatedRecipeTestbed,
   soon,
-} from '../simulated.test-helper.ts';
+} from '../../test-kit/recipes/simulated.test-helper.ts';
 
 let scene: SimulatedRecipeTestbed;
 let zk: q.Client;

@@ -1,8 +1,7 @@
 import { describe, expect, vi } from 'vitest';
 import type { Client } from '../../client/client.ts';
 import { json } from '../../client/data.ts';
-import { LockLostError } from '../locks/session-guard.ts';
-import { firing } from '../recipes.test-helper.ts';
+import { firing } from '../../test-kit/recipes/recipes.test-helper.ts';
 import {
   expectWaiting,
   inSimulatedTime,
@@ -12,7 +11,8 @@ import {
   SimulatedRecipeTestbed,
   soon,
   untilChildren,
-} from '../simulated.test-helper.ts';
+} from '../../test-kit/recipes/simulated.test-helper.ts';
+import { LockLostError } from '../locks/session-guard.ts';
 import { DelayQueue } from './delay-queue.ts';
 import { PriorityQueue } from './priority-queue.ts';
 import { Queue } from './queue.ts';

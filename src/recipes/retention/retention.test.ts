@@ -3,17 +3,21 @@ import { errorOf } from '../../client/errors.ts';
 import { unlessAborted } from '../../client/within.ts';
 import * as q from '../../entry/client.ts';
 import { Err } from '../../protocol/constants.ts';
-import { anything, RECIPES } from '../contract.test-helper.ts';
-import { captureWarnings, entering } from '../recipes.test-helper.ts';
-import { inSimulatedTime, pass, SimulatedRecipeTestbed } from '../simulated.test-helper.ts';
+import { anything, RECIPES } from '../../test-kit/recipes/contract.test-helper.ts';
+import { captureWarnings, entering } from '../../test-kit/recipes/recipes.test-helper.ts';
 import {
   callOn,
   MIRROR_CALLS,
   OTHER_CALLS,
   openStream,
   type RepeatedCall,
-} from './calls.test-helper.ts';
-import { RetentionProbe } from './probe.test-helper.ts';
+} from '../../test-kit/recipes/repeated-calls.test-helper.ts';
+import { RetentionProbe } from '../../test-kit/recipes/retention-probe.test-helper.ts';
+import {
+  inSimulatedTime,
+  pass,
+  SimulatedRecipeTestbed,
+} from '../../test-kit/recipes/simulated.test-helper.ts';
 
 const DAY_MS = 86_400_000;
 /** No expiry, reconnection or default timeout frees what a call has left behind. */

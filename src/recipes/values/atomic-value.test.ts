@@ -2,7 +2,7 @@ import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
 import type { Client } from '../../client/client.ts';
 import { json } from '../../client/data.ts';
 import { ConnectionLossError } from '../../client/errors.ts';
-import { RecipeTestbed } from '../recipes.test-helper.ts';
+import { RecipeTestbed } from '../../test-kit/recipes/recipes.test-helper.ts';
 import { AtomicValue } from './atomic-value.ts';
 import { Counter } from './counter.ts';
 

@@ -2,7 +2,7 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { Client } from '../../client/client.ts';
 import { json } from '../../client/data.ts';
 import { ClosedError, NoAuthError, OperationTimeoutError } from '../../client/errors.ts';
-import { RecipeTestbed } from '../recipes.test-helper.ts';
+import { RecipeTestbed } from '../../test-kit/recipes/recipes.test-helper.ts';
 import { SharedCount, SharedValue } from './shared-value.ts';
 
 let scene: RecipeTestbed;

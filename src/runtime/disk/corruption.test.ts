@@ -4,7 +4,7 @@ import { silentLogger } from '../../io/logger.ts';
 import { Err, Op } from '../../protocol/constants.ts';
 import { setBody } from '../../server/server.test-helper.ts';
 import type { DetectedCorruption } from '../../storage/types.ts';
-import { TestRun } from '../running-server.test-helper.ts';
+import { TestRun } from '../../test-kit/running-server.test-helper.ts';
 import { handleCorruption } from './corruption.ts';
 
 /** The actions that a corruption report triggers. */

@@ -1,7 +1,7 @@
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { DiskError } from '../../io/disk.ts';
 import { Storage } from '../../storage/storage.ts';
-import { TestRun } from '../running-server.test-helper.ts';
+import { TestRun } from '../../test-kit/running-server.test-helper.ts';
 
 const FAILED = 'disk full: cannot write a snapshot, so the log is not trimmed; free disk space';
 

@@ -12,7 +12,7 @@ import { NodeChecksums } from '../../io/node/checksums.ts';
 import { NodeClock } from '../../io/node/clock.ts';
 import { NodeNetwork } from '../../io/node/network.ts';
 import { EventLoopTurn } from '../../replica/turn.ts';
-import { ensembleOf } from '../ensemble.test-helper.ts';
+import { ensembleOf } from '../../test-kit/ensemble.test-helper.ts';
 import { NOT_A_MEMBER } from '../roles/known-peers.ts';
 
 const OTHER_ID = new Uint8Array(16).fill(7);

@@ -3,7 +3,7 @@ import { type LogFields, silentLogger } from '../../io/logger.ts';
 import { SimClock } from '../../io/memory/clock.ts';
 import { Err } from '../../protocol/constants.ts';
 import { ExceededQuota } from '../../state/outcome.ts';
-import { TestRun } from '../running-server.test-helper.ts';
+import { TestRun } from '../../test-kit/running-server.test-helper.ts';
 import { QuotaWarnings } from './quota-warnings.ts';
 
 it('an exceeded soft quota is logged once in ten seconds, with the suppressed count', () => {

@@ -3,10 +3,10 @@ import { expect, it, onTestFinished } from 'vitest';
 import { escapePath } from '../../base/testing/platform.test-helper.ts';
 import { membersIn } from '../../client/member-list.ts';
 import { connect } from '../../entry/client.ts';
-import { HTTP_LINES, HttpClient } from '../../entry/http.test-helper.ts';
 import { TestCa } from '../../security/tls/certificates.test-helper.ts';
-import { ensembleOf } from '../ensemble.test-helper.ts';
-import { freePorts } from '../running-server.test-helper.ts';
+import { ensembleOf } from '../../test-kit/ensemble.test-helper.ts';
+import { HTTP_LINES, HttpClient } from '../../test-kit/http.test-helper.ts';
+import { freePorts } from '../../test-kit/running-server.test-helper.ts';
 
 function isOpen(port: number): Promise<boolean> {
   return new Promise((resolve) => {

@@ -2,8 +2,8 @@ import { existsSync, renameSync, writeFileSync } from 'node:fs';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { Err, Op } from '../../protocol/constants.ts';
 import { pathBody } from '../../server/server.test-helper.ts';
-import { ensembleOf } from '../ensemble.test-helper.ts';
-import { TestRun } from '../running-server.test-helper.ts';
+import { ensembleOf } from '../../test-kit/ensemble.test-helper.ts';
+import { TestRun } from '../../test-kit/running-server.test-helper.ts';
 
 const reason = 'test';
 

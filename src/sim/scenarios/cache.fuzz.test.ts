@@ -12,14 +12,14 @@ import {
   Witness,
   type Written,
 } from '../../recipes/caches/witness.test-helper.ts';
-import { entering, MECHANISMS } from '../../recipes/recipes.test-helper.ts';
+import { entering, MECHANISMS } from '../../test-kit/recipes/recipes.test-helper.ts';
 import {
   type CuttableClient,
   inSimulatedTime,
   pass,
   SimulatedRecipeTestbed,
   soon,
-} from '../../recipes/simulated.test-helper.ts';
+} from '../../test-kit/recipes/simulated.test-helper.ts';
 import { SimulatedEnsemble } from '../real-clients.test-helper.ts';
 
 const RUNS = fuzzCount(2);

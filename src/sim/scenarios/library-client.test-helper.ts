@@ -1,6 +1,7 @@
 import { assert } from '../../base/assert.ts';
 import { Reader } from '../../base/reader.ts';
 import { Writer } from '../../base/writer.ts';
+import { FrameBuffer } from '../../io/memory/frame-buffer.ts';
 import { SimNetwork } from '../../io/memory/network.ts';
 import { SimProcess } from '../../io/memory/process.ts';
 import { ProcessClock } from '../../io/memory/process-clock.ts';
@@ -8,7 +9,6 @@ import type { Peer, Stream } from '../../io/network.ts';
 import { decodeRecord } from '../../protocol/codec.ts';
 import { Op, Xid } from '../../protocol/constants.ts';
 import { type Body, encodeRecordFrame, encodeRequest } from '../../protocol/frames.ts';
-import { FrameBuffer } from '../frame-buffer.ts';
 import { ReplyOrderChecker } from '../reply-order.ts';
 import type { SimServer } from '../server.ts';
 import type { SlowEnsemble } from './slow.test-helper.ts';

@@ -1,11 +1,11 @@
 import { Reader } from '../../base/reader.ts';
 import type { Writer } from '../../base/writer.ts';
+import { FrameBuffer } from '../../io/memory/frame-buffer.ts';
 import type { Stream, StreamHandler } from '../../io/network.ts';
 import { Err, Op, Xid } from '../../protocol/constants.ts';
 import { connectRequest, createBody, request } from '../../server/server.test-helper.ts';
 import { LEVEL_SUPPORTED } from '../../state/ensemble.ts';
 import { CLIENT_PORT } from '../config.ts';
-import { FrameBuffer } from '../frame-buffer.ts';
 import type { SimServer } from '../server.ts';
 import type { ClientMachine } from '../testbed.ts';
 import { Bench } from './bench.test-helper.ts';

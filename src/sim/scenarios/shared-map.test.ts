@@ -7,7 +7,7 @@ import { sleep } from '../../io/clock.ts';
 import { LiveConfig } from '../../recipes/configuration/live-config.ts';
 import type { StandardSchema } from '../../recipes/configuration/standard-schema.ts';
 import { SharedMap } from '../../recipes/values/shared-map.ts';
-import { TestRun } from '../../runtime/running-server.test-helper.ts';
+import { TestRun } from '../../test-kit/running-server.test-helper.ts';
 import { SimulatedEnsemble } from '../real-clients.test-helper.ts';
 
 let run: TestRun;

@@ -3,16 +3,16 @@
  * the test waits, so a test must not wait for a real timer, socket or file.
  */
 import { expect, it } from 'vitest';
-import { SEED } from '../../test/lib/seed.mjs';
-import { assert } from '../base/assert.ts';
-import type { Client } from '../client/client.ts';
-import { type ClientOptions, connectClient } from '../client/open.ts';
-import type { SimProcess } from '../io/memory/process.ts';
-import { SimCluster, type SimClusterOptions } from '../sim/cluster.ts';
-import { CLIENT_PORT } from '../sim/config.ts';
-import { PLATFORM } from '../sim/testbed.test-helper.ts';
-import { Testbed } from '../sim/testbed.ts';
-import { LEVEL_SUPPORTED } from '../state/ensemble.ts';
+import { SEED } from '../../../test/lib/seed.mjs';
+import { assert } from '../../base/assert.ts';
+import type { Client } from '../../client/client.ts';
+import { type ClientOptions, connectClient } from '../../client/open.ts';
+import type { SimProcess } from '../../io/memory/process.ts';
+import { SimCluster, type SimClusterOptions } from '../../sim/cluster.ts';
+import { CLIENT_PORT } from '../../sim/config.ts';
+import { PLATFORM } from '../../sim/testbed.test-helper.ts';
+import { Testbed } from '../../sim/testbed.ts';
+import { LEVEL_SUPPORTED } from '../../state/ensemble.ts';
 import { CYCLES, entering } from './recipes.test-helper.ts';
 import { SimulatedProxy } from './simulated-proxy.test-helper.ts';
 

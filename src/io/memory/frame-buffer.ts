@@ -1,4 +1,4 @@
-import { SlabAllocator } from '../base/slab.ts';
+import { SlabAllocator } from '../../base/slab.ts';
 
 const NOTHING = new Uint8Array(0);
 const frames = new SlabAllocator();

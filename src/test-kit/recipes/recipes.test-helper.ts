@@ -1,11 +1,11 @@
 import { expect, onTestFinished, vi } from 'vitest';
-import { CuttingProxy } from '../client/client.test-helper.ts';
-import type { Client } from '../client/client.ts';
-import type { SessionState } from '../client/core/deliveries.ts';
-import type { ClientOptions } from '../client/open.ts';
-import { RefusingProxy } from '../client/refusing-proxy.test-helper.ts';
-import { connect } from '../entry/client.ts';
-import { TestRun } from '../runtime/running-server.test-helper.ts';
+import type { Client } from '../../client/client.ts';
+import type { SessionState } from '../../client/core/deliveries.ts';
+import type { ClientOptions } from '../../client/open.ts';
+import { connect } from '../../entry/client.ts';
+import { RefusingProxy } from '../refusing-proxy.test-helper.ts';
+import { TestRun } from '../running-server.test-helper.ts';
+import { CuttingProxy } from '../tcp-proxy.test-helper.ts';
 
 /** Server settings for each way in which a recipe follows znodes. */
 export const MECHANISMS: readonly (readonly [name: string, lines: readonly string[]])[] = [

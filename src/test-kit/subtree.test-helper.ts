@@ -1,7 +1,7 @@
 import { clientTree } from '../cli/znodes/client-tree.ts';
 import type { Client } from '../client/client.ts';
-import { readSubtree } from './read.ts';
-import type { PlannedChange, TreeClient } from './tree.ts';
+import { readSubtree } from '../subtree/read.ts';
+import type { PlannedChange, TreeClient } from '../subtree/tree.ts';
 
 export function treeOf(zk: Client, requestBytesMax = 1_048_575): TreeClient {
   return clientTree(zk, requestBytesMax);

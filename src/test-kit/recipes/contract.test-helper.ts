@@ -1,4 +1,4 @@
-import * as q from '../entry/client.ts';
+import * as q from '../../entry/client.ts';
 import { soon } from './recipes.test-helper.ts';
 
 export type Limits = q.CallOptions | undefined;

@@ -1,6 +1,6 @@
 /** Every asynchronous method of the client and the recipes, in a form that can be repeated. */
 import * as q from '../../entry/client.ts';
-import { anything, lead } from '../contract.test-helper.ts';
+import { anything, lead } from './contract.test-helper.ts';
 
 type Invoke<S> = (subject: S, limits: q.CallOptions, path: string) => Promise<unknown>;
 type Open<S> = (zk: q.Client, path: string) => S | Promise<S>;

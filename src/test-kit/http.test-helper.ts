@@ -3,8 +3,8 @@ import { type RequestOptions, request as secureRequest } from 'node:https';
 import { text as readText } from 'node:stream/consumers';
 import { onTestFinished } from 'vitest';
 import { ROUTES } from '../admin/http/api/routes.ts';
-import { digestOf, TestRun } from '../runtime/running-server.test-helper.ts';
-import { connect } from './client.ts';
+import { connect } from '../entry/client.ts';
+import { digestOf, TestRun } from './running-server.test-helper.ts';
 
 export const HTTP_LINES: string[] = [
   'admin.serverAddress=127.0.0.1',

@@ -2,10 +2,10 @@ import { onTestFinished } from 'vitest';
 import type { Writer } from '../base/writer.ts';
 import { Op } from '../protocol/constants.ts';
 import type { PolicyDocument } from '../protocol/policy.ts';
-import { type Client, digestOf, type TestRun } from '../runtime/running-server.test-helper.ts';
 import { type Frame, request } from '../server/server.test-helper.ts';
 import { encodeWrite, type Write } from '../state/testing/commands.ts';
 import type { HttpClient } from './http.test-helper.ts';
+import { type Client, digestOf, type TestRun } from './running-server.test-helper.ts';
 
 const XID = 7_777;
 

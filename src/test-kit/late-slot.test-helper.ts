@@ -1,7 +1,7 @@
 import { offlineIo } from '../cli/data-files/offline.ts';
+import { openLog, withStorage } from '../datadir/offline.ts';
+import { randomSeedOf } from '../datadir/recover.ts';
 import { State } from '../state/state.ts';
-import { openLog, withStorage } from './offline.ts';
-import { randomSeedOf } from './recover.ts';
 
 /** Makes the data directory of a standalone server whose log continues after `slot`. */
 export function formatAtSlot(dataDir: string, slot: number): Promise<void> {

@@ -1,5 +1,5 @@
-import type { Network, Peer, Stream, StreamHandler } from '../io/network.ts';
-import type { ClientMachine } from '../sim/testbed.ts';
+import type { Network, Peer, Stream, StreamHandler } from '../../io/network.ts';
+import type { ClientMachine } from '../../sim/testbed.ts';
 
 interface PlannedCut {
   bytesLeft: number;

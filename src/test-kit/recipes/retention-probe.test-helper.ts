@@ -5,8 +5,8 @@ import { runInNewContext } from 'node:vm';
 import { ChurnMap } from '../../base/churn-map.ts';
 import type { Client } from '../../client/client.ts';
 import { SimProcess } from '../../io/memory/process.ts';
-import { pass } from '../simulated.test-helper.ts';
-import { SimulatedProxy } from '../simulated-proxy.test-helper.ts';
+import { pass } from './simulated.test-helper.ts';
+import { SimulatedProxy } from './simulated-proxy.test-helper.ts';
 
 const REPEATS = 12;
 /** The first and the last call may each leave work behind that the others share or replace. */
