@@ -1,5 +1,6 @@
 import type { Anchor } from '../base/anchor.ts';
 import { viewOf } from '../base/bytes.ts';
+import { TAGGED_KIND } from '../base/tagged-kind.ts';
 import { StorageError } from './errors.ts';
 import { createAtomically, hex16, listIfThere, removeIfThere, ZEROS } from './files.ts';
 import { appendAll, type LogWriter } from './log.ts';
@@ -8,7 +9,12 @@ import type { StorageParts } from './parts.ts';
 import { encodeHeader, headerOffset, RECORD_HEADER_BYTES } from './record.ts';
 import type { DiskSpaceReserve } from './reserve.ts';
 import { SegmentScan } from './scan.ts';
-import { checkSegmentHeader, encodeSegmentHeader, SEGMENT_HEADER_BYTES } from './segment.ts';
+import {
+  checkSegmentHeader,
+  encodeSegmentHeader,
+  SEGMENT_HEADER_BYTES,
+  TAGGED_SEGMENT_VERSION,
+} from './segment.ts';
 import type { PendingAdoption } from './superblock.ts';
 import type { Adoption, LogEntry } from './types.ts';
 
@@ -35,8 +41,10 @@ export async function stageEntries(
   adoption: Adoption,
 ): Promise<void> {
   const { disk, checksums, directory, clusterId } = place;
+  const isTagged = adoption.entries.some(({ kind }) => kind === TAGGED_KIND);
+  const version = isTagged ? TAGGED_SEGMENT_VERSION : undefined;
   await createAtomically(disk, directory, hex16(staged) + EXTENSION, async (file) => {
-    let buffers: Uint8Array[] = [encodeSegmentHeader(checksums, staged, clusterId)];
+    let buffers: Uint8Array[] = [encodeSegmentHeader(checksums, staged, clusterId, version)];
     let from = 0;
     let end = SEGMENT_HEADER_BYTES;
     let previous = previousHash;

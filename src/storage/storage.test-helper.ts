@@ -116,16 +116,17 @@ export function joined(parts: readonly Uint8Array[]): Uint8Array {
 export function entriesBehind(
   tail: { readonly slot: number; readonly hash: Uint8Array },
   bodies: readonly Uint8Array[],
+  kind = 2,
 ): LogEntry[] {
   let { slot, hash } = tail;
   return bodies.map((body) => {
     slot++;
-    hash = chain(hash, slot, 3, 2, 1, body);
+    hash = chain(hash, slot, 3, kind, 1, body);
     return {
       slot,
       round: 3,
       replica: 1,
-      kind: 2,
+      kind,
       body,
       crc: checksums.crc32(body, 0, body.length, 0),
       hash,
