@@ -245,12 +245,12 @@ describe('when space is short, the history goes first', () => {
     expect(storage.historyBytes).toBeLessThanOrEqual(bytes / 2);
   });
 
-  it('for a dataLogDir that cannot take it', async () => {
+  it.each([400_000, 0])('for a dataLogDir that cannot take it, at a limit of %i', async (limit) => {
     const before = await start();
     await before.run(20);
     await before.storage.close();
     before.disk.capacityBytes = before.disk.usedBytes() + 100_000;
-    const { storage } = await start(before.disk, 400_000, { dataLogDir: '/log' });
+    const { storage } = await start(before.disk, limit, { dataLogDir: '/log' });
     expect(storage.log.tail.slot).toBe(40);
   });
 });

@@ -109,8 +109,9 @@ async function openLocked(
     if (copies.newest !== null) {
       await makeSure(disk, paths, store);
       const place = { disk, checksums, clusterId: superblock.clusterId };
+      // An earlier start may have kept history, even if this one keeps none.
       const dropHistory = async (directory: string): Promise<boolean> =>
-        reclaimer !== null && removeOldSegments({ ...place, directory }, paths, options);
+        purgesHistory(options) && removeOldSegments({ ...place, directory }, paths, options);
       await reserve.spend(() => moveLogIfNeeded(disk, paths, options.logger, dropHistory));
     }
     const parts = { disk, plainDisk, reclaimer, options, paths, locks, reserve, report };
@@ -123,13 +124,15 @@ async function openLocked(
   }
 }
 
-/** A server that keeps all its files removes none to make room. */
-function keepsUndoHistory(
-  { history, snapRetainCount }: StorageOptions,
-  volumes: readonly DiskSpace[],
-): boolean {
-  if (history === undefined || snapRetainCount === Number.POSITIVE_INFINITY) return false;
-  if (history.bytesMax !== null) return history.bytesMax > 0;
+/** Neither an offline command nor a server that keeps all its files removes any to make room. */
+function purgesHistory({ history, snapRetainCount }: StorageOptions): boolean {
+  return history !== undefined && snapRetainCount !== Number.POSITIVE_INFINITY;
+}
+
+function keepsUndoHistory(options: StorageOptions, volumes: readonly DiskSpace[]): boolean {
+  if (!purgesHistory(options)) return false;
+  const bytesMax = options.history?.bytesMax ?? null;
+  if (bytesMax !== null) return bytesMax > 0;
   // A tenth of a tmpfs can be far more than the memory limit of a container.
   if (volumes.some(({ isInMemory }) => isInMemory)) return false;
   return undoBytesFor(Math.min(...volumes.map(({ totalBytes }) => totalBytes))) > 0;
