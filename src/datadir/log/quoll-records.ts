@@ -10,6 +10,7 @@ import { Identities } from '../../state/identities.ts';
 import type { ApplyOutcome } from '../../state/outcome.ts';
 import type { State } from '../../state/state.ts';
 import { WriteRequest } from '../../state/write-request.ts';
+import { StorageError } from '../../storage/errors.ts';
 import type { ReplayLog } from '../stored-log.ts';
 import { baseText } from '../times.ts';
 import { zxidText } from '../zookeeper/format.ts';
@@ -54,7 +55,30 @@ export function visitStoredLog(
   const later = log.bases.findIndex(({ timeMs }) => (timeMs ?? sinceMs) >= sinceMs);
   const base = later < 0 ? log.bases.at(-1) : log.bases[later - 1];
   const fromZxid = Math.max(visitor.fromZxid, base === undefined ? 0 : base.zxid + 1);
-  return visitQuollLog(log, { ...visitor, fromZxid }, toZxid);
+  return visitPastCorruption(log, { ...visitor, fromZxid }, toZxid);
+}
+
+/** Continues at the next snapshot before it throws, so that an old fault hides no recent write. */
+async function visitPastCorruption(
+  log: ReplayLog,
+  visitor: RecordVisitor,
+  toZxid: number = Number.POSITIVE_INFINITY,
+): Promise<void> {
+  let reachedZxid = Math.max(visitor.fromZxid, 1);
+  const onRecord = (record: LogRecord): void => {
+    reachedZxid = record.zxid;
+    visitor.onRecord(record);
+  };
+  try {
+    await visitQuollLog(log, { ...visitor, onRecord }, toZxid);
+  } catch (error) {
+    const next = log.bases.find(({ zxid }) => zxid >= reachedZxid && zxid < toZxid);
+    if (error instanceof StorageError && error.kind === 'damage' && next !== undefined) {
+      visitor.onWarning(`skipped the log up to zxid ${zxidText(next.zxid)}: ${error.finding}`);
+      await visitPastCorruption(log, { ...visitor, fromZxid: next.zxid + 1 }, toZxid);
+    }
+    throw error;
+  }
 }
 
 /** Quoll logs requests, so zxids, errors and sequential names come from replaying them. */

@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import { healthReportOf } from '../../admin/four-letter/health.ts';
 import type { ServerStatus } from '../../admin/status.ts';
 import { visitStoredLog } from '../../datadir/log/quoll-records.ts';
-import type { LogFilter, LogPosition } from '../../datadir/log/record.ts';
+import type { LogFilter, LogPosition, LogRecord } from '../../datadir/log/record.ts';
 import { restore } from '../../datadir/restore.ts';
 import { StoredLogReader } from '../../datadir/stored-log.ts';
 import type { SimServer } from '../server.ts';
@@ -72,6 +72,28 @@ it('the log is replayed only between the positions of a filter', async () => {
   expect(await replayed({ since: { timeMs: before.timeMs } })).toBeGreaterThan(72);
   expect(await replayed({ until: { zxid: before.zxid } })).toBeLessThan(20);
   expect(await replayed({ since: { timeMs: lastMs } })).toSatisfy((n) => n > 0 && n < 10);
+});
+
+it('a corrupt segment of the history does not hide the recent log', async () => {
+  const { bed, lastMs } = await afterDelete([]);
+  const [server] = bed.servers;
+  const segments = server.disk.paths().filter((path) => path.endsWith('.qlog'));
+  const oldest = segments.sort()[0] as string;
+  server.disk.flipBit(oldest, 8 * 620);
+  const log = await bed.settle(StoredLogReader.open(bed.io(server), '/data'));
+  const records: LogRecord[] = [];
+  const warnings: string[] = [];
+  const visitor = {
+    fromZxid: 0,
+    onProgress: () => {},
+    onRecord: (record: LogRecord) => records.push(record),
+    onWarning: (warning: string) => warnings.push(warning),
+    drain: async () => {},
+  };
+  await expect(bed.settle(visitStoredLog(log, {}, visitor))).rejects.toThrow(oldest);
+  expect(records.at(-1)?.timeMs).toBe(lastMs);
+  expect(new Set(records.map(({ zxid }) => zxid)).size).toBe(records.length);
+  expect(warnings[0]).toMatch(/^skipped the log up to zxid 0x/);
 });
 
 it('idle servers give the space to other programs, and refuse no write', async () => {
