@@ -335,7 +335,7 @@ byte asker, askedUnder, askedLength;
 #define mayFail(l, ballot) false
 #endif
 
-/* Paxos.endorses. The follower endorses after the sync has arrived, so at worst in that moment. */
+/* PaxosStatus.endorses. The follower endorses after the sync has arrived, so at worst in that moment. */
 inline ask(f, l) {
   d_step {
     askedUnder == 0 && historyLength > 0 && s[f].accepted > 0 && s[f].accepted % 4 == l &&

@@ -21,14 +21,14 @@ export function ensembleStatus(options: EnsembleStatusOptions): EnsembleStatus {
   const { paxos, stats, state, digests } = replica;
   return {
     conf: confOf(ensemble),
-    isObserver: () => !isVoterIn(paxos.configuration, ensemble.serverId),
+    isObserver: () => !isVoterIn(paxos.status.configuration, ensemble.serverId),
     membershipText: () => {
       const { membership } = state;
       return membership === null ? printEnsemble(ensemble, 0) : membershipText(membership);
     },
     peerState: () => peerStateOf(options),
-    voters: () => paxos.configuration.quorums.voters.length,
-    quorumSizes: () => paxos.configuration.quorums,
+    voters: () => paxos.status.configuration.quorums.voters.length,
+    quorumSizes: () => paxos.status.configuration.quorums,
     isConnected: options.isConnected,
     connectedTo: () =>
       (state.membership?.members ?? ensemble.servers)
@@ -41,16 +41,16 @@ export function ensembleStatus(options: EnsembleStatusOptions): EnsembleStatus {
       const decided = membershipText({ ...state.membership, version: 0 });
       return lineDifferences(files, decided, [serverId], 'the ensemble')[0];
     },
-    followers: () => (paxos.role === 'leader' ? followersOf(options) : null),
+    followers: () => (paxos.status.role === 'leader' ? followersOf(options) : null),
     leaderUptimeMs: () => replica.clock.monotonicMs() - stats.ledSinceMs,
     get elections() {
       return stats.elections;
     },
     electionMs: stats.electionMs,
-    ballotRound: () => paxos.ballot.round,
-    leaderId: () => paxos.leaderId ?? (isVoterIn(paxos.configuration, 0) ? -1 : 0),
-    decidedSlot: () => paxos.decidedSlot,
-    lastSlot: () => paxos.lastSlot,
+    ballotRound: () => paxos.status.ballot.round,
+    leaderId: () => paxos.status.leaderId ?? (isVoterIn(paxos.status.configuration, 0) ? -1 : 0),
+    decidedSlot: () => paxos.status.decidedSlot,
+    lastSlot: () => paxos.status.lastSlot,
     hasMembershipMismatch: options.hasMembershipMismatch,
     admission: () => options.admission?.() ?? null,
     digestsCompared: () => digests.compared,
@@ -59,10 +59,10 @@ export function ensembleStatus(options: EnsembleStatusOptions): EnsembleStatus {
 
 /** ZooKeeper's `peer_state`. */
 function peerStateOf({ replica, availability }: EnsembleStatusOptions): string {
-  if (replica.paxos.role === 'leader') {
+  if (replica.paxos.status.role === 'leader') {
     return replica.isLeading ? 'leading - broadcast' : 'leading - synchronization';
   }
-  if (replica.paxos.leaderId === null) return 'looking - election';
+  if (replica.paxos.status.leaderId === null) return 'looking - election';
   return availability.mode === 'observer' ? 'observing - broadcast' : 'following - broadcast';
 }
 
@@ -83,8 +83,8 @@ function confOf({
 
 function followersOf({ replica, isConnected }: EnsembleStatusOptions): FollowerStatus[] {
   const { paxos } = replica;
-  const { configuration } = paxos;
-  return [...paxos.progress].map(({ id, isSynced, match, isCounted, isRolledBack }) => ({
+  const { configuration } = paxos.status;
+  return [...paxos.status.progress].map(({ id, isSynced, match, isCounted, isRolledBack }) => ({
     id,
     role: isVoterIn(configuration, id)
       ? 'voter'
@@ -95,6 +95,6 @@ function followersOf({ replica, isConnected }: EnsembleStatusOptions): FollowerS
     isSynced:
       isSynced && match > 0 && ((isCounted && !isRolledBack) || !isVoterIn(configuration, id)),
     isConnected: isConnected(id),
-    lagSlots: Math.max(0, paxos.lastSlot - match),
+    lagSlots: Math.max(0, paxos.status.lastSlot - match),
   }));
 }

@@ -75,12 +75,12 @@ it.each([
 describe("a leader's whole log", () => {
   it('that arrives again does not remove what was accepted since', () => {
     const solo = following({ log: 'ab' }).receive(2, 'acceptSync', part('', 'a'));
-    expect(solo.paxos.lastSlot).toBe(2);
+    expect(solo.paxos.status.lastSlot).toBe(2);
   });
 
   it('does not repair damage under the same ballot, even after a fetch has changed the log', () => {
     const solo = following({ log: 'a', isCorrupt: true }).learn('', 'x');
-    expect(solo.receive(2, 'acceptSync', part('', 'xy')).paxos.isCorrupt).toBe(true);
+    expect(solo.receive(2, 'acceptSync', part('', 'xy')).paxos.status.isCorrupt).toBe(true);
   });
 
   it.each([
@@ -112,12 +112,12 @@ describe('an accept', () => {
     ['has a ballot whose log was not adopted', 3, { ...RIVAL, ...part('a', 'b') }],
   ])('that %s neither adds nor decides anything', (_, from, fields) => {
     const { paxos } = following({ log: 'a' }).receive(from, 'accept', { ...fields, decided: 1 });
-    expect([paxos.lastSlot, paxos.decidedSlot]).toEqual([1, 0]);
+    expect([paxos.status.lastSlot, paxos.status.decidedSlot]).toEqual([1, 0]);
   });
 
   it('is ignored after a fetch has replaced accepted entries', () => {
     const solo = following({ log: 'a' }).learn('', 'x');
-    expect(solo.receive(2, 'accept', part('x', 'y')).paxos.lastSlot).toBe(1);
+    expect(solo.receive(2, 'accept', part('x', 'y')).paxos.status.lastSlot).toBe(1);
   });
 
   it.each([
@@ -125,7 +125,7 @@ describe('an accept', () => {
     ["that ends its leader's configuration", 2],
   ])('adds nothing after a stop-sign %s', (_, decided) => {
     const solo = following({ log: 'a' }).receive(2, 'accept', { ...part('a', '2b'), decided });
-    expect(solo.paxos.lastSlot).toBe(2);
+    expect(solo.paxos.status.lastSlot).toBe(2);
   });
 
   it('is not acknowledged once its leader has disconnected', () => {
@@ -142,7 +142,7 @@ describe('an accept', () => {
 
 it('a decision of a leader whose log was not adopted decides nothing', () => {
   const solo = following({ log: 'a' }).receive(3, 'decide', { ...RIVAL, decided: 1 });
-  expect(solo.paxos.decidedSlot).toBe(0);
+  expect(solo.paxos.status.decidedSlot).toBe(0);
 });
 
 it('a follower that is told that it lags fetches only if it still does', () => {
@@ -157,7 +157,7 @@ describe("the leader's vote", () => {
     ['no stop-sign', 'a2', 'a2'],
   ])('decides %s', (_, log, voted) => {
     const solo = following({ log }).receive(2, 'accepted', endOf(voted));
-    expect(solo.paxos.decidedSlot).toBe(1);
+    expect(solo.paxos.status.decidedSlot).toBe(1);
   });
 
   it.each([
@@ -168,22 +168,24 @@ describe("the leader's vote", () => {
     ['among five voters', { voters: FIVE }, 2, {}],
   ])('%s decides nothing', (_, setup, from, fields) => {
     const solo = following({ ...setup, log: 'a' });
-    expect(solo.receive(from, 'accepted', { ...endOf('a'), ...fields }).paxos.decidedSlot).toBe(0);
+    expect(
+      solo.receive(from, 'accepted', { ...endOf('a'), ...fields }).paxos.status.decidedSlot,
+    ).toBe(0);
   });
 
   it("decides nothing until the leader's ballot is accepted and durable here", () => {
     const solo = following({ log: 'a' }).receive(3, 'heartbeat', RIVAL).stallDisk();
     const vote = { ...RIVAL, ...endOf('a') };
-    expect(solo.receive(3, 'accepted', vote).paxos.decidedSlot).toBe(0);
+    expect(solo.receive(3, 'accepted', vote).paxos.status.decidedSlot).toBe(0);
     solo.receive(3, 'acceptSync', { ...RIVAL, ...part('', 'a') });
-    expect(solo.receive(3, 'accepted', vote).paxos.decidedSlot).toBe(0);
-    expect(solo.resumeDisk().paxos.decidedSlot).toBe(1);
+    expect(solo.receive(3, 'accepted', vote).paxos.status.decidedSlot).toBe(0);
+    expect(solo.resumeDisk().paxos.status.decidedSlot).toBe(1);
   });
 
   it('is kept until the entries are durable, whatever arrives meanwhile', () => {
     const solo = following().stallDisk().receive(2, 'accept', part('', 'ab'));
     solo.receive(2, 'accepted', endOf('ab')).receive(2, 'accepted', endOf('a'));
-    expect(solo.receive(2, 'heartbeat').resumeDisk().paxos.decidedSlot).toBe(2);
+    expect(solo.receive(2, 'heartbeat').resumeDisk().paxos.status.decidedSlot).toBe(2);
   });
 });
 
@@ -222,6 +224,6 @@ describe('a rolled-back replica', () => {
 
 it('a follower endorses its leader only if it was not rolled back', () => {
   const endorses = (rolledBackIn: number) =>
-    following({ rolledBackIn }).paxos.endorses(ballot(1, 2));
+    following({ rolledBackIn }).paxos.status.endorses(ballot(1, 2));
   expect([0, 1].map(endorses)).toEqual([true, false]);
 });

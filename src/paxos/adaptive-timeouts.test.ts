@@ -21,9 +21,9 @@ it('bytes keep a leader in place, but confirm no probe and decide nothing', () =
     for (const { message } of follower.drain().sends) leader.receive(one, message);
     leader.tick();
   }
-  expect([leader.role, follower.leaderId]).toEqual(['leader', id]);
-  expect(leader.confirmedProbe).toBeLessThan(probe);
-  expect(leader.decidedSlot).toBeLessThan(slot);
+  expect([leader.status.role, follower.status.leaderId]).toEqual(['leader', id]);
+  expect(leader.status.confirmedProbe).toBeLessThan(probe);
+  expect(leader.status.decidedSlot).toBeLessThan(slot);
 });
 
 it('bytes from another follower do not stand in for the leader', () => {
@@ -32,13 +32,13 @@ it('bytes from another follower do not stand in for the leader', () => {
     follower.receiveBytes(other);
     follower.tick();
   }
-  expect(follower.leaderId).toBeNull();
+  expect(follower.status.leaderId).toBeNull();
 });
 
 /** A follower whose leader has been silent for longer than the election timeout. */
 function timedOut() {
   const all = roles();
-  while (all.follower.leaderId !== null) all.follower.tick();
+  while (all.follower.status.leaderId !== null) all.follower.tick();
   all.follower.drain();
   return all;
 }
@@ -47,29 +47,29 @@ it('a follower returns to a leader whose message continues after a pause', () =>
   const { id, follower } = timedOut();
   for (let tick = 0; tick < 200; tick++) {
     follower.receiveBytes(id);
-    expect(follower.leaderId).toBe(id);
+    expect(follower.status.leaderId).toBe(id);
     follower.tick();
   }
   expect(follower.drain().sends.map(({ message }) => message.type)).not.toContain('preVote');
   for (let tick = 0; tick < 200; tick++) follower.tick();
-  expect(follower.leaderId).toBeNull();
+  expect(follower.status.leaderId).toBeNull();
 });
 
 it('bytes do not bring back a leader that has disconnected', () => {
   const { id, follower } = timedOut();
   follower.disconnected(id);
   follower.receiveBytes(id);
-  expect(follower.leaderId).toBeNull();
+  expect(follower.status.leaderId).toBeNull();
 });
 
 it('bytes do not bring back a leader after a promise to a higher ballot', () => {
   const { id, other, follower } = timedOut();
-  const { accepted, lastSlot: last, decidedSlot: decided, configuration } = follower;
+  const { accepted, lastSlot: last, decidedSlot: decided, configuration } = follower.status;
   const ballot = { round: accepted.round + 1, replica: other };
   const prepare = { ballot, configurationId: configuration.id, accepted, last, decided };
   follower.receive(other, { type: 'prepare', ...prepare });
   for (const peer of [id, other]) follower.receiveBytes(peer);
-  expect(follower.leaderId).toBeNull();
+  expect(follower.status.leaderId).toBeNull();
 });
 
 it('a follower that stalls at every tick still starts an election', () => {
@@ -83,11 +83,11 @@ it('a follower that stalls at every tick still starts an election', () => {
 
 it('a long promise is sent once on each connection, however often the prepare is repeated', () => {
   const { trio, other, leader, follower } = roles();
-  const { accepted, lastSlot: last, decidedSlot: decided, configuration } = trio.core(other);
+  const { accepted, lastSlot: last, decidedSlot: decided, configuration } = trio.core(other).status;
   trio.down.add(other);
   leader.propose(EntryKind.batch, new Uint8Array(100_000));
   trio.exchange(4);
-  const ballot = { round: leader.ballot.round + 1, replica: other };
+  const ballot = { round: leader.status.ballot.round + 1, replica: other };
   const prepare = { ballot, configurationId: configuration.id, accepted, last, decided };
   follower.receive(other, { type: 'prepare', ...prepare });
   trio.exchange(2);
@@ -173,7 +173,7 @@ it('messages that waited in a socket do not show that a silent leader goes on', 
 
 it('a replica whose pre-vote went unanswered asks again as soon as a peer connects', () => {
   const { other, follower } = timedOut();
-  while (follower.role === 'candidate') follower.tick();
+  while (follower.status.role === 'candidate') follower.tick();
   follower.drain();
   follower.connected(other);
   expect(follower.drain().sends.map(({ message }) => message.type)).toContain('preVote');

@@ -143,7 +143,7 @@ describe('a replica that stands back', () => {
     const solo = new Solo(LATEST);
     solo.election.delayCampaign();
     solo.tick(110).receive(2, 'preVoteReply');
-    expect([solo.paxos.role, solo.tick(9).sent('preVote', 2)]).toEqual(['candidate', []]);
+    expect([solo.paxos.status.role, solo.tick(9).sent('preVote', 2)]).toEqual(['candidate', []]);
     expect(solo.tick().sent('preVote', 2)).toHaveLength(1);
   });
 
@@ -262,7 +262,7 @@ describe('grants', () => {
     ['has been replaced', () => new Solo().step((paxos) => paxos.replaced(true)).tick(40)],
   ])('start no campaign on a replica that %s', (_, create) => {
     const solo = create().receive(2, 'preVoteReply').receive(3, 'preVoteReply');
-    expect(solo.paxos.promised.round).toBe(0);
+    expect(solo.paxos.status.promised.round).toBe(0);
   });
 
   it('of another ballot start no campaign', () => {
@@ -291,7 +291,7 @@ describe('a candidate', () => {
     ['its own ballot', { promised: ballot(2, 1) }, 'candidate'],
     ['an earlier campaign', { promised: ballot(3, 3), ballot: ballot(1, 1) }, 'candidate'],
   ])('gives up only for a nack of this campaign with a higher promise: %s', (_, nack, role) => {
-    expect(candidate().receive(2, 'nack', nack).paxos.role).toBe(role);
+    expect(candidate().receive(2, 'nack', nack).paxos.status.role).toBe(role);
   });
 
   it('repeats its prepare only to voters whose promise is neither here nor arriving', () => {
@@ -311,7 +311,7 @@ describe('a candidate', () => {
   ])('does not win with a promise that %s', (_, chunks) => {
     const solo = candidate();
     for (const chunk of chunks) solo.receive(2, 'promise', chunk);
-    expect(solo.paxos.role).toBe('candidate');
+    expect(solo.paxos.status.role).toBe('candidate');
   });
 
   it.each([
@@ -332,30 +332,30 @@ describe('a candidate', () => {
   it('takes a promise that starts again in place of an incomplete one', () => {
     const solo = candidate().receive(2, 'promise', START);
     const { paxos } = solo.receive(2, 'promise', { ...LONGER, ...part('', 'abc'), last: 3 });
-    expect([paxos.role, paxos.lastSlot]).toEqual(['leader', 3]);
+    expect([paxos.status.role, paxos.status.lastSlot]).toEqual(['leader', 3]);
   });
 
   it('keeps a complete promise when its first chunk arrives again', () => {
     const solo = candidate({ voters: [1, 2, 3, 4] });
     for (const chunk of [START, REST, START]) solo.receive(2, 'promise', chunk);
-    expect(solo.receive(3, 'promise').paxos.role).toBe('leader');
+    expect(solo.receive(3, 'promise').paxos.status.role).toBe('leader');
   });
 
   it('counts the promise of a voter that lacks the decided entries', () => {
     const solo = candidate({ snapshot: 'ab' });
     solo.receive(2, 'promise', { after: { slot: 2, hash: NO_HASH } });
-    expect(solo.paxos.role).toBe('leader');
+    expect(solo.paxos.status.role).toBe('leader');
   });
 
   it('adopts no longer log of a lower ballot', () => {
     const solo = candidate({ log: 'x', accepted: ballot(1, 3) });
     solo.receive(2, 'promise', { ...part('', 'ab'), accepted: ballot(1, 2), last: 2 });
-    expect([solo.paxos.role, solo.paxos.lastSlot]).toEqual(['leader', 1]);
+    expect([solo.paxos.status.role, solo.paxos.status.lastSlot]).toEqual(['leader', 1]);
   });
 
   it('campaigns again if the adopted log brings a configuration into force', () => {
     const solo = candidate().receive(2, 'promise', { ...LONGER, ...part('', 'a2'), decided: 2 });
-    expect(solo.paxos.role).toBe('candidate');
+    expect(solo.paxos.status.role).toBe('candidate');
     expect(solo.sent('prepare', 2)).toMatchObject([{ ballot: ballot(3, 1), configurationId: 2 }]);
   });
 
@@ -365,7 +365,7 @@ describe('a candidate', () => {
   ])('of five voters %s', (_, promised, role) => {
     const solo = candidate({ voters: FIVE }).receive(2, 'promise').receive(3, 'promise');
     solo.receive(2, 'preVoteReply', { promised: ballot(2, 1) });
-    expect(solo.receive(3, 'preVoteReply', { promised }).paxos.role).toBe(role);
+    expect(solo.receive(3, 'preVoteReply', { promised }).paxos.status.role).toBe(role);
   });
 });
 

@@ -4,13 +4,18 @@ import { IDS, running, Trio } from './trio.test-helper.ts';
 function roles(trio: Trio, ids: readonly number[] = IDS) {
   const [leaderId = 0] = trio.leaders;
   const leader = trio.core(leaderId);
-  return { leaderId, leader, ballot: leader.ballot, others: ids.filter((id) => id !== leaderId) };
+  return {
+    leaderId,
+    leader,
+    ballot: leader.status.ballot,
+    others: ids.filter((id) => id !== leaderId),
+  };
 }
 
 it('a follower stops endorsing a ballot with its promise of a higher one', () => {
   const trio = running();
   const { leaderId, ballot, others } = roles(trio);
-  const endorsers = (): number[] => others.filter((id) => trio.core(id).endorses(ballot));
+  const endorsers = (): number[] => others.filter((id) => trio.core(id).status.endorses(ballot));
   expect(endorsers()).toEqual(others);
   trio.down.add(leaderId);
   // No new leader is heard, so only the promises can end the endorsements.
@@ -24,13 +29,13 @@ it('a follower that may have lost a promise endorses nothing', () => {
   const { ballot, others } = roles(trio);
   const [rolledBack = 0, checking = 0] = others;
   trio.core(checking).abstain(true);
-  expect(trio.core(checking).endorses(ballot)).toBe(false);
+  expect(trio.core(checking).status.endorses(ballot)).toBe(false);
   trio.core(checking).abstain(false);
   trio.down.add(checking);
   trio.rollBack(rolledBack);
   trio.run(20);
-  expect(trio.core(rolledBack).accepted).toEqual(ballot);
-  expect(trio.core(rolledBack).endorses(ballot)).toBe(false);
+  expect(trio.core(rolledBack).status.accepted).toEqual(ballot);
+  expect(trio.core(rolledBack).status.endorses(ballot)).toBe(false);
 });
 
 it('a request is endorsed only by a write quorum of counted voters, under the same ballot', () => {
@@ -39,12 +44,15 @@ it('a request is endorsed only by a write quorum of counted voters, under the sa
   trio.run();
   const { leader, ballot, others } = roles(trio, ids);
   const [first = 0, second = 0, uncounted = 0] = others;
-  leader.count(uncounted, false);
+  leader.setCounted(uncounted, false);
   leader.receiveEndorsement(first, ballot, 7);
   leader.receiveEndorsement(uncounted, ballot, 7);
   leader.receiveEndorsement(second, { ...ballot, round: ballot.round - 1 }, 7);
-  expect([leader.endorsedRequest, leader.decidesWith(first)]).toEqual([0, false]);
-  const { confirmedProbe } = leader;
+  expect([leader.status.endorsedRequest, leader.status.decidesWith(first)]).toEqual([0, false]);
+  const { confirmedProbe } = leader.status;
   leader.receiveEndorsement(second, ballot, 6);
-  expect([leader.endorsedRequest, leader.confirmedProbe]).toEqual([6, confirmedProbe]);
+  expect([leader.status.endorsedRequest, leader.status.confirmedProbe]).toEqual([
+    6,
+    confirmedProbe,
+  ]);
 });

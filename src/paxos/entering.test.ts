@@ -52,7 +52,7 @@ it('a sole voter leads, though its disk still says that entries were lost in an 
   // Only the first adoption clears the flag, and that needs a leader.
   const paxos = new Paxos({ ...singleNodeOptions(testChain), isCorrupt: true });
   paxos.written(paxos.drain().writes.length);
-  expect(paxos.role).toBe('leader');
+  expect(paxos.status.role).toBe('leader');
 });
 
 it('a follower replies to each chunk of a long log, so that the leader does not time it out', () => {
@@ -84,5 +84,5 @@ it('a long log is adopted even if each chunk takes longer than the election time
     paxos.receive(1, { type: 'acceptSync', ...message });
     for (let ticks = 0; ticks < 50; ticks++) paxos.tick();
   }
-  expect(paxos.lastSlot).toBe(5);
+  expect(paxos.status.lastSlot).toBe(5);
 });

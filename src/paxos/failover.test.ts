@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import type { PaxosRole } from './paxos.ts';
+import type { PaxosRole } from './status.ts';
 import { testChain } from './testing/chain.ts';
 import { singleNodeOptions } from './testing/single-node.ts';
 import { IDS, running, Trio } from './trio.test-helper.ts';
@@ -32,7 +32,10 @@ describe('when the leader disconnects', () => {
     disconnect(first, second);
     // Until the first heartbeat is due.
     for (let tick = 0; tick < 4; tick++) trio.core(second).tick();
-    expect([trio.core(second).role, trio.core(second).leaderId]).toEqual(['follower', first]);
+    expect([trio.core(second).status.role, trio.core(second).status.leaderId]).toEqual([
+      'follower',
+      first,
+    ]);
   });
 
   it('a pre-vote that came before the peer noticed is repeated at the next tick', () => {
@@ -53,16 +56,16 @@ describe('when the leader disconnects', () => {
     else trio.core(first).campaignLast();
     trio.down.add(leader);
     disconnect(first, second);
-    expect([trio.leaders, trio.core(first).role]).toEqual([[], 'follower']);
+    expect([trio.leaders, trio.core(first).status.role]).toEqual([[], 'follower']);
   });
 
   it('from one follower only, it stays the leader under the same ballot', () => {
     const { trio, leader, first, disconnect } = start();
-    const { ballot } = trio.core(leader);
+    const { ballot } = trio.core(leader).status;
     disconnect(first);
     trio.run(10);
-    expect([trio.leaders, trio.core(leader).ballot]).toEqual([[leader], ballot]);
-    expect(trio.core(first).leaderId).toBe(leader);
+    expect([trio.leaders, trio.core(leader).status.ballot]).toEqual([[leader], ballot]);
+    expect(trio.core(first).status.leaderId).toBe(leader);
   });
 });
 
@@ -85,7 +88,7 @@ describe('a leader that has lost its quorum after late messages', () => {
     trio.run(0.6 * ELECTION_TICKS);
     trio.passes = () => true;
     trio.run(ELECTION_TICKS / 4);
-    while (trio.core(leader).role === 'leader') {
+    while (trio.core(leader).status.role === 'leader') {
       trio.core(leader).tick();
       trio.core(leader).drain();
     }
@@ -94,23 +97,23 @@ describe('a leader that has lost its quorum after late messages', () => {
 
   it('does not outbid the followers while one of them still waits for it', () => {
     const { trio, leader, first, second } = deposed();
-    const { promised } = trio.core(leader);
+    const { promised } = trio.core(leader).status;
     // Delayed messages keep the timer of `second` from running, and the leader's prepares are late.
     trio.passes = (from, { message }) => from !== leader || message.type === 'preVote';
     for (let tick = 0; tick < 2 * ELECTION_TICKS; tick++) {
       for (const id of [leader, first]) trio.core(id).tick();
       trio.exchange(4);
     }
-    expect(trio.core(leader).promised).toEqual(promised);
+    expect(trio.core(leader).status.promised).toEqual(promised);
     while (trio.leaders.length === 0) {
       for (const id of [first, second]) trio.core(id).tick();
       trio.exchange(4);
     }
     const { leaders } = trio;
-    const { ballot } = trio.core(first);
+    const { ballot } = trio.core(first).status;
     trio.passes = () => true;
     trio.run();
-    expect([trio.leaders, trio.core(leader).ballot]).toEqual([leaders, ballot]);
+    expect([trio.leaders, trio.core(leader).status.ballot]).toEqual([leaders, ballot]);
   });
 
   it('has a successor as soon as its pre-vote reaches a follower that pauses between its own', () => {
@@ -118,7 +121,7 @@ describe('a leader that has lost its quorum after late messages', () => {
     trio.down.add(second);
     trio.passes = () => false;
     const tickUntil = (id: number, role: PaxosRole): void => {
-      while (trio.core(id).role !== role) {
+      while (trio.core(id).status.role !== role) {
         trio.exchange(4);
         trio.core(id).tick();
       }

@@ -33,7 +33,10 @@ function overtaken() {
   deliver(({ to, message }) => to === leader && message.type === 'accepted');
   propose();
   trio.exchange(10);
-  expect([core.releasedSlot, trio.core(successor).learnFrom.slot]).toEqual([slot, slot - 1]);
+  expect([core.status.releasedSlot, trio.core(successor).status.learnFrom.slot]).toEqual([
+    slot,
+    slot - 1,
+  ]);
   deliver(({ message }) => message.type === 'prepare');
   return { trio, successor, other, slot };
 }
@@ -41,20 +44,24 @@ function overtaken() {
 describe('a successor that has to fetch entries during its campaign', () => {
   it('is elected without waiting for a timeout', () => {
     const { trio, successor, other, slot } = overtaken();
-    const { promised } = trio.core(successor);
+    const { promised } = trio.core(successor).status;
     trio.passes = (from, { message }) =>
       from !== other || message.type !== 'promise' || message.ballot.round > promised.round;
     trio.exchange(20);
     expect(trio.leaders).toEqual([successor]);
-    expect(trio.core(successor).learnFrom.slot).toBeGreaterThan(slot);
+    expect(trio.core(successor).status.learnFrom.slot).toBeGreaterThan(slot);
   });
 
   it('raises its ballot only after a new pre-vote, so that it deposes no other leader', () => {
     const { trio, successor, slot } = overtaken();
-    const { promised } = trio.core(successor);
+    const { promised } = trio.core(successor).status;
     trio.passes = (_, { message }) => message.type !== 'promise' && message.type !== 'preVote';
     trio.exchange(20);
     const core = trio.core(successor);
-    expect([core.learnFrom.slot, core.role, core.promised]).toEqual([slot, 'candidate', promised]);
+    expect([core.status.learnFrom.slot, core.status.role, core.status.promised]).toEqual([
+      slot,
+      'candidate',
+      promised,
+    ]);
   });
 });

@@ -3,7 +3,7 @@ import { ballot, following, LATEST, leading, PATIENT, Solo } from './solo.test-h
 
 /** Skips the ticks that may be skipped, and runs the next one. Returns how many have passed. */
 function sleep(solo: Solo): number {
-  const ticks = Math.max(1, solo.paxos.idleTicks);
+  const ticks = Math.max(1, solo.paxos.status.idleTicks);
   solo.paxos.skip(ticks - 1);
   solo.tick();
   return ticks;
@@ -12,7 +12,7 @@ function sleep(solo: Solo): number {
 it('starts a pre-vote at the same tick whether or not idle ticks are skipped', () => {
   const solo = following(LATEST).step((paxos) => paxos.tick());
   let ticks = 1;
-  while (solo.paxos.idleTicks > 0) ticks += sleep(solo);
+  while (solo.paxos.status.idleTicks > 0) ticks += sleep(solo);
   expect(ticks).toBe(16);
   expect(ticks + solo.ticksToPreVote()).toBe(following(LATEST).ticksToPreVote());
 });
@@ -20,12 +20,12 @@ it('starts a pre-vote at the same tick whether or not idle ticks are skipped', (
 it('keeps the jitter after a disconnection, although skipped ticks are counted later', () => {
   const solo = following(LATEST).step((paxos) => paxos.disconnected(2));
   solo.paxos.skip(4);
-  expect(solo.paxos.idleTicks).toBe(0);
+  expect(solo.paxos.status.idleTicks).toBe(0);
   expect(solo.ticksToPreVote()).toBe(2);
 });
 
 it('a follower sleeps only within the first half of its election timeout', () => {
-  expect([15, 16].map((ticks) => following().tick(ticks).paxos.idleTicks)).toEqual([5, 0]);
+  expect([15, 16].map((ticks) => following().tick(ticks).paxos.status.idleTicks)).toEqual([5, 0]);
 });
 
 it('a follower that has slept for a heartbeat interval answers a part of a long message', () => {
@@ -47,7 +47,8 @@ it('a non-member always sleeps, and does not count the silence of the leader', (
   const solo = new Solo({ ...PATIENT, isOutside: true }).raiseTimeout();
   expect(sleep(solo)).toBe(5);
   solo.paxos.setLeader(2, ballot(1, 2));
-  for (let i = 0; i < 20; i++) expect([sleep(solo), solo.paxos.isOverdue]).toEqual([5, false]);
+  for (let i = 0; i < 20; i++)
+    expect([sleep(solo), solo.paxos.status.isOverdue]).toEqual([5, false]);
 });
 
 describe('a leader', () => {
@@ -65,26 +66,26 @@ describe('a leader', () => {
 
   it('loses a silent quorum at the same tick whether or not idle ticks are skipped', () => {
     const [asleep, awake] = [leading(), leading()];
-    while (awake.paxos.role === 'leader') {
+    while (awake.paxos.status.role === 'leader') {
       awake.tick(sleep(asleep));
-      expect(asleep.paxos.role).toBe(awake.paxos.role);
+      expect(asleep.paxos.status.role).toBe(awake.paxos.status.role);
     }
   });
 
   it('stays awake once its quorum has been silent for more than a heartbeat interval', () => {
-    expect([5, 6].map((ticks) => leading().tick(ticks).paxos.idleTicks)).toEqual([5, 0]);
+    expect([5, 6].map((ticks) => leading().tick(ticks).paxos.status.idleTicks)).toEqual([5, 0]);
   });
 
   it('stays awake while a heartbeat is unanswered, although bytes arrive', () => {
     const solo = leading().tick(7).bytes(2).bytes(3);
-    expect(solo.paxos.idleTicks).toBe(0);
-    expect(solo.reply(2).tick().paxos.idleTicks).toBe(2);
+    expect(solo.paxos.status.idleTicks).toBe(0);
+    expect(solo.reply(2).tick().paxos.status.idleTicks).toBe(2);
   });
 
   it('stays awake for a follower that lacks entries, until it is silent for a timeout', () => {
     const solo = leading().propose().acknowledge(2);
-    expect(withOneFollower(solo, 39).paxos.idleTicks).toBe(0);
-    expect(withOneFollower(solo, 1).paxos.idleTicks).toBe(5);
+    expect(withOneFollower(solo, 39).paxos.status.idleTicks).toBe(0);
+    expect(withOneFollower(solo, 1).paxos.status.idleTicks).toBe(5);
   });
 
   it('counts skipped ticks as lag only for a follower that lacks entries', () => {

@@ -8,19 +8,24 @@ describe('a new leader', () => {
   it('is not open before its opening is decided', () => {
     const solo = campaigning().receive(2, 'promise');
     solo.step((paxos) => paxos.propose(EntryKind.opening, new Uint8Array(1)));
-    expect([solo.paxos.isOpen, solo.acknowledge(2).paxos.isOpen]).toEqual([false, true]);
+    expect([solo.paxos.status.isOpen, solo.acknowledge(2).paxos.status.isOpen]).toEqual([
+      false,
+      true,
+    ]);
   });
 
   it('counts its own log only once its ballot is durable', () => {
     const solo = campaigning({ log: 'a' }).stallDisk().receive(2, 'promise');
-    expect(solo.acknowledge(2).paxos.decidedSlot).toBe(0);
-    expect(solo.resumeDisk().paxos.decidedSlot).toBe(1);
+    expect(solo.acknowledge(2).paxos.status.decidedSlot).toBe(0);
+    expect(solo.resumeDisk().paxos.status.decidedSlot).toBe(1);
   });
 });
 
 describe('an entry is decided', () => {
   it('by two followers while the disk of the leader is stalled', () => {
-    expect(leading().stallDisk().propose().acknowledge(2).acknowledge(3).paxos.decidedSlot).toBe(2);
+    expect(
+      leading().stallDisk().propose().acknowledge(2).acknowledge(3).paxos.status.decidedSlot,
+    ).toBe(2);
   });
 
   it('by a sole voter once it is durable', () => {
@@ -28,7 +33,7 @@ describe('an entry is decided', () => {
     solo.step((paxos) => paxos.propose(EntryKind.opening, new Uint8Array(1)));
     solo.stallDisk().propose().propose();
     solo.paxos.written(4);
-    expect(solo.paxos.decidedSlot).toBe(2);
+    expect(solo.paxos.status.decidedSlot).toBe(2);
   });
 
   it.each([
@@ -39,12 +44,15 @@ describe('an entry is decided', () => {
     ['beyond the log, which the leader then fetches', 2, 3, {}, 2],
   ])('by no acknowledgement %s', (_, from, slot, fields, fetchFrom) => {
     const solo = leading().propose().acknowledge(from, slot, fields);
-    expect([solo.paxos.decidedSlot, solo.output.fetchFrom]).toEqual([1, fetchFrom]);
+    expect([solo.paxos.status.decidedSlot, solo.output.fetchFrom]).toEqual([1, fetchFrom]);
   });
 
   it('even if an older acknowledgement follows a newer one, and nothing is fetched', () => {
     const solo = leading({ voters: FIVE }).propose(2).acknowledge(2, 3).acknowledge(2, 2);
-    expect([solo.acknowledge(3).paxos.decidedSlot, solo.output.fetchFrom]).toEqual([3, null]);
+    expect([solo.acknowledge(3).paxos.status.decidedSlot, solo.output.fetchFrom]).toEqual([
+      3,
+      null,
+    ]);
   });
 });
 
@@ -64,11 +72,11 @@ describe('a decision is sent', () => {
 describe('the read index', () => {
   it('covers an entry that a follower may have decided with the vote of the leader', () => {
     const { paxos } = leading().propose();
-    expect([paxos.decidedSlot, paxos.readIndex]).toEqual([1, 2]);
+    expect([paxos.status.decidedSlot, paxos.status.readIndex]).toEqual([1, 2]);
   });
 
   it('is the decided slot if the leader sends no vote', () => {
-    expect(leading({ voters: FIVE }).propose().paxos.readIndex).toBe(1);
+    expect(leading({ voters: FIVE }).propose().paxos.status.readIndex).toBe(1);
   });
 });
 
@@ -80,25 +88,25 @@ describe('a probe', () => {
     ['a rolled-back follower', 2, { isRolledBack: true }, false],
   ])('is confirmed only by a write quorum: %s', (_, from, fields, isConfirmed) => {
     const solo = leading().tick(5).reply(from, fields);
-    expect(solo.paxos.confirmedProbe === solo.probe).toBe(isConfirmed);
+    expect(solo.paxos.status.confirmedProbe === solo.probe).toBe(isConfirmed);
   });
 
   it('is confirmed even if an older reply follows a newer one', () => {
     const solo = leading({ voters: FIVE }).tick(5).reply(2).reply(2, { probe: 1 }).reply(3);
-    expect(solo.paxos.confirmedProbe).toBe(solo.probe);
+    expect(solo.paxos.status.confirmedProbe).toBe(solo.probe);
   });
 
   it('stays confirmed when the follower restarts', () => {
     const solo = leading().tick(5).reply(2);
     const { probe } = solo;
-    expect(solo.step((paxos) => paxos.count(2, true)).paxos.confirmedProbe).toBe(probe);
+    expect(solo.step((paxos) => paxos.setCounted(2, true)).paxos.status.confirmedProbe).toBe(probe);
   });
 });
 
 describe('a leader steps down', () => {
   function ticksInOffice(solo: Solo, atEachTick: () => void = () => {}): number {
     let ticks = 0;
-    for (; ticks < 150 && solo.paxos.role === 'leader'; ticks++) {
+    for (; ticks < 150 && solo.paxos.status.role === 'leader'; ticks++) {
       atEachTick();
       solo.tick();
     }
@@ -111,8 +119,8 @@ describe('a leader steps down', () => {
 
   it('after a raised timeout, and is overdue and sends no probes after the configured one', () => {
     const solo = leading(PATIENT).raiseTimeout().tick(40);
-    expect([solo.paxos.isOverdue, solo.probe > 0]).toEqual([false, true]);
-    expect([solo.tick(5).paxos.isOverdue, solo.probe]).toEqual([true, 0]);
+    expect([solo.paxos.status.isOverdue, solo.probe > 0]).toEqual([false, true]);
+    expect([solo.tick(5).paxos.status.isOverdue, solo.probe]).toEqual([true, 0]);
     expect(ticksInOffice(solo)).toBe(81 - 45);
   });
 
@@ -175,10 +183,10 @@ describe('a rolled-back voter', () => {
     const solo = campaigning(setup);
     for (const id of marked) solo.receive(id, 'promise', { isRolledBack: true });
     for (const id of marked) {
-      if (solo.paxos.role !== 'leader')
+      if (solo.paxos.status.role !== 'leader')
         solo.receive(id, 'preVoteReply', { promised: ballot(1, 1) });
     }
-    expect([solo.paxos.role, getsLog(solo, 2)]).toEqual(['leader', isSent]);
+    expect([solo.paxos.status.role, getsLog(solo, 2)]).toEqual(['leader', isSent]);
   });
 
   it('gets the log once too few voters to elect anyone have not confirmed the ballot', () => {
@@ -204,7 +212,7 @@ describe('a rolled-back voter', () => {
 
 it('a learner is tracked until it is removed, and the leader is never its own learner', () => {
   const { paxos } = leading();
-  const tracked = (): number[] => [...paxos.progress].map(({ id }) => id);
+  const tracked = (): number[] => [...paxos.status.progress].map(({ id }) => id);
   for (const id of [1, 9]) paxos.addLearner(id);
   expect(tracked()).toEqual([2, 3, 9]);
   paxos.removeLearner(9);
@@ -212,7 +220,7 @@ it('a learner is tracked until it is removed, and the leader is never its own le
 });
 
 describe('a follower is sent', () => {
-  const restarted = (solo: Solo): Solo => solo.step((paxos) => paxos.count(2, true));
+  const restarted = (solo: Solo): Solo => solo.step((paxos) => paxos.setCounted(2, true));
 
   it('the whole log if it has not been sent, or if a later probe shows that it was lost', () => {
     const solo = restarted(leading());
@@ -304,14 +312,14 @@ describe('the send window', () => {
 
 it('a leader forms a write quorum with one follower among three voters, but not among five', () => {
   const solos = [leading(), leading({ voters: FIVE })];
-  expect(solos.map(({ paxos }) => paxos.decidesWith(2))).toEqual([true, false]);
+  expect(solos.map(({ paxos }) => paxos.status.decidesWith(2))).toEqual([true, false]);
 });
 
 it('a request stays endorsed by a write quorum of members, in whatever order they answer', () => {
   const { paxos } = leading({ voters: FIVE });
   const endorsedAfter = ([from, request]: number[]): number => {
-    paxos.receiveEndorsement(from, paxos.ballot, request);
-    return paxos.endorsedRequest;
+    paxos.receiveEndorsement(from, paxos.status.ballot, request);
+    return paxos.status.endorsedRequest;
   };
   const answers = [
     [2, 5],

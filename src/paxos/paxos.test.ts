@@ -22,7 +22,7 @@ const RIVAL = { ballot: ballot(2, 3), decided: 1 };
 
 it('a leader names itself as the leader, and has no output while it is idle', () => {
   const { paxos } = leading();
-  expect(paxos.leaderId).toBe(1);
+  expect(paxos.status.leaderId).toBe(1);
   expect(paxos.drain()).toBe(NO_OUTPUT);
 });
 
@@ -34,14 +34,14 @@ it('a follower cannot propose, and a leader cannot install a snapshot', () => {
 it("a follower knows the leader's decided slot until the leader disconnects", () => {
   const { paxos } = following().receive(2, 'heartbeat', { decided: 7 });
   paxos.disconnected(3);
-  expect(paxos.leaderDecidedSlot).toBe(7);
+  expect(paxos.status.leaderDecidedSlot).toBe(7);
   paxos.disconnected(2);
-  expect(paxos.leaderDecidedSlot).toBe(0);
+  expect(paxos.status.leaderDecidedSlot).toBe(0);
 });
 
 it('a peer is silent after a disconnection or a timeout, until its next message', () => {
   const solo = leading();
-  const isSilent = (): boolean => solo.paxos.isSilent(solo.progressOf(2));
+  const isSilent = (): boolean => solo.paxos.status.isSilent(solo.progressOf(2));
   solo.paxos.disconnected(2);
   expect(isSilent()).toBe(true);
   solo.reply(2).tick(39);
@@ -62,14 +62,14 @@ describe('a leader', () => {
       'leader',
     ],
   ] as const)('%s', (_, type, fields, role) => {
-    expect(leading().receive(3, type, fields).paxos.role).toBe(role);
+    expect(leading().receive(3, type, fields).paxos.status.role).toBe(role);
   });
 
   it('hands over when a configuration without it comes into force', () => {
     const solo = leading();
     const stopSign = stopSignOf(configuration(2, [2, 3]));
     solo.step((paxos) => paxos.propose(EntryKind.configuration, stopSign)).acknowledge(3);
-    expect([solo.recipients('handOver'), solo.paxos.leaderId]).toEqual([[3], null]);
+    expect([solo.recipients('handOver'), solo.paxos.status.leaderId]).toEqual([[3], null]);
   });
 
   it.each([
@@ -85,9 +85,9 @@ describe('a leader', () => {
 
   it('needs its own promise to elect a successor if a follower lags', () => {
     const solo = leading();
-    expect(solo.paxos.canElectSuccessor(false)).toBe(true);
+    expect(solo.paxos.status.canElectSuccessor(false)).toBe(true);
     const { paxos } = solo.propose().acknowledge(2).tick(25);
-    expect([true, false].map((can) => paxos.canElectSuccessor(can))).toEqual([true, false]);
+    expect([true, false].map((can) => paxos.status.canElectSuccessor(can))).toEqual([true, false]);
   });
 });
 
@@ -106,35 +106,37 @@ describe('fetched entries', () => {
     ['depose a leader that has others', 'x', 'follower'],
   ])('%s', (_, fetched, role) => {
     const solo = campaigning({ log: 'a' }).receive(2, 'promise');
-    expect(solo.learn('', fetched).paxos.role).toBe(role);
+    expect(solo.learn('', fetched).paxos.status.role).toBe(role);
   });
 
   it('restart a campaign with a pre-vote, because its promises refer to the earlier log', () => {
     const solo = campaigning().learn('', 'a');
     expect(solo.recipients('preVote')).toEqual([2, 3]);
-    expect(solo.receive(2, 'promise').paxos.role).toBe('candidate');
+    expect(solo.receive(2, 'promise').paxos.status.role).toBe('candidate');
   });
 
   it('start no election on a follower', () => {
-    expect(following().learn('', 'a').paxos.role).toBe('follower');
+    expect(following().learn('', 'a').paxos.status.role).toBe('follower');
   });
 });
 
 describe('an uncounted peer', () => {
-  const uncounted = (solo: Solo): Solo => solo.step((paxos) => paxos.count(2, false));
+  const uncounted = (solo: Solo): Solo => solo.step((paxos) => paxos.setCounted(2, false));
 
   it('is heard by the leader only as a follower', () => {
     const solo = uncounted(leading()).reply(2).propose().acknowledge(2).tick(3).bytes(2);
     expect(solo.progressOf(2)).toMatchObject({ match: 2, silentTicks: 0 });
-    expect(solo.receive(2, 'prepare', { ...RIVAL, ballot: ballot(2, 2) }).paxos.role).toBe(
+    expect(solo.receive(2, 'prepare', { ...RIVAL, ballot: ballot(2, 2) }).paxos.status.role).toBe(
       'leader',
     );
-    expect(solo.receive(3, 'prepare', RIVAL).paxos.role).toBe('follower');
+    expect(solo.receive(3, 'prepare', RIVAL).paxos.status.role).toBe('follower');
   });
 
   it('is not heard as a leader, by its vote or by its bytes', () => {
     const solo = uncounted(following({ log: 'a' })).receive(2, 'accepted', endOf('a'));
-    expect([solo.paxos.decidedSlot, solo.tick(30).bytes(2).ticksToPreVote()]).toEqual([0, 10]);
+    expect([solo.paxos.status.decidedSlot, solo.tick(30).bytes(2).ticksToPreVote()]).toEqual([
+      0, 10,
+    ]);
   });
 });
 
@@ -144,18 +146,21 @@ describe.each([
 ])('a replica that is %s', (_, set) => {
   it('stops leading, and not if it is told that it is not', () => {
     const solo = leading();
-    expect([false, true].map((isSo) => set(solo, isSo).paxos.role)).toEqual(['leader', 'follower']);
+    expect([false, true].map((isSo) => set(solo, isSo).paxos.status.role)).toEqual([
+      'leader',
+      'follower',
+    ]);
   });
 
   it('keeps following when it is told so again, and when that ends', () => {
     const solo = set(new Solo(), true).receive(2, 'heartbeat');
-    expect([true, false].map((isSo) => set(solo, isSo).paxos.leaderId)).toEqual([2, 2]);
+    expect([true, false].map((isSo) => set(solo, isSo).paxos.status.leaderId)).toEqual([2, 2]);
   });
 });
 
 describe('a hold', () => {
   it('leaves a follower with its leader', () => {
-    expect(following().step((paxos) => paxos.hold(true)).paxos.leaderId).toBe(2);
+    expect(following().step((paxos) => paxos.hold(true)).paxos.status.leaderId).toBe(2);
   });
 
   it('restarts a pre-vote when it ends, and only then', () => {
@@ -166,7 +171,8 @@ describe('a hold', () => {
 
   it('keeps a sole voter from leading for exactly as long as it lasts', () => {
     const solo = new Solo({ voters: [1] });
-    const roleWith = (isHeld: boolean) => solo.step((paxos) => paxos.hold(isHeld)).paxos.role;
+    const roleWith = (isHeld: boolean) =>
+      solo.step((paxos) => paxos.hold(isHeld)).paxos.status.role;
     expect([true, false].map(roleWith)).toEqual(['follower', 'leader']);
   });
 });
@@ -180,11 +186,14 @@ it('a replica that stops abstaining answers the last heartbeat, whatever has fol
 describe('a report of a rollback', () => {
   it('deposes a leader only if it is true, and leaves a follower with its leader', () => {
     const { paxos } = leading();
-    expect([paxos.recall(paxos.extent, 1), paxos.role]).toEqual([false, 'leader']);
-    expect([paxos.recall({ ...paxos.extent, slot: 9 }, 1), paxos.role]).toEqual([true, 'follower']);
+    expect([paxos.recall(paxos.status.extent, 1), paxos.status.role]).toEqual([false, 'leader']);
+    expect([paxos.recall({ ...paxos.status.extent, slot: 9 }, 1), paxos.status.role]).toEqual([
+      true,
+      'follower',
+    ]);
     const follower = following().paxos;
-    follower.recall({ ...follower.extent, slot: 9 }, 1);
-    expect(follower.leaderId).toBe(2);
+    follower.recall({ ...follower.status.extent, slot: 9 }, 1);
+    expect(follower.status.leaderId).toBe(2);
   });
 
   it('from a later configuration is lowered to this one on request, and stays', () => {
@@ -197,12 +206,12 @@ describe('a report of a rollback', () => {
 describe('with adaptive timeouts', () => {
   it('a follower is overdue after the configured timeout, only while a raised one keeps its leader', () => {
     const solo = following({ ...PATIENT, ...LATEST });
-    expect(solo.tick(45).paxos.isOverdue).toBe(false);
+    expect(solo.tick(45).paxos.status.isOverdue).toBe(false);
     const { paxos } = solo.receive(2, 'heartbeat').raiseTimeout();
-    expect([paxos.extraTicks, solo.tick(39).paxos.isOverdue]).toEqual([40, false]);
-    expect(solo.tick().paxos.isOverdue).toBe(true);
+    expect([paxos.status.extraTicks, solo.tick(39).paxos.status.isOverdue]).toEqual([40, false]);
+    expect(solo.tick().paxos.status.isOverdue).toBe(true);
     paxos.disconnected(2);
-    expect(paxos.isOverdue).toBe(false);
+    expect(paxos.status.isOverdue).toBe(false);
   });
 
   it("an overdue leader's heartbeat is answered, but does not delay an election", () => {

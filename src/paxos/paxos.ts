@@ -9,14 +9,11 @@ import { chainEntries, type Unchained } from './entry.ts';
 import { Leader } from './leader.ts';
 import type { Envelope, FromLeader, Message, Nack } from './messages.ts';
 import { emptyOutput, NO_OUTPUT, type PaxosOutput } from './output.ts';
-import type { FollowerProgress } from './progress.ts';
-import { type Successor, successorsAmong } from './succession.ts';
+import { PaxosStatus, type SharedFields } from './status.ts';
 import { UndecidedEntryCheck } from './undecided-entry-check.ts';
 import type { Watermark } from './watermark.ts';
 
 export type { PaxosOptions } from './core.ts';
-
-export type PaxosRole = 'leader' | 'candidate' | 'follower';
 
 /**
  * Multi-Paxos for one replica. It takes events (`receive`, `tick`, `written`, `propose`…) and
@@ -24,16 +21,14 @@ export type PaxosRole = 'leader' | 'candidate' | 'follower';
  * messages, what is persisted, and the invariants.
  */
 export class Paxos {
+  /** Everything that only reports state. */
+  readonly status: PaxosStatus;
   private readonly core: PaxosState;
   private readonly acceptor: Acceptor;
   private readonly election: Election;
   private readonly undecidedEntryCheck: UndecidedEntryCheck;
-  /** The leader's state, or null while this replica does not lead. */
-  private leading: Leader | null = null;
+  private readonly shared: SharedFields;
   private readonly learners = new Set<number>();
-  /** Peers that have disconnected and sent nothing since. */
-  private readonly lost = new Set<number>();
-  private abstains = false;
   /** The latest heartbeat while it abstains. Answering it afterwards saves a heartbeat interval. */
   private unanswered: { readonly from: number; readonly message: Message } | null = null;
   /** Orders the voters as successors: the highest is preferred, and the default is 0. */
@@ -50,195 +45,21 @@ export class Paxos {
     this.acceptor = new Acceptor(this.core);
     this.election = new Election(this.core, this.acceptor);
     this.undecidedEntryCheck = new UndecidedEntryCheck(this.core);
+    this.shared = { leading: null, abstains: false, lost: new Set(), ranks: this.ranks };
+    this.status = new PaxosStatus(this.core, this.acceptor, this.election, this.shared);
     this.election.onWon = (result) => this.lead(result);
     if (this.electsItself) this.election.start();
   }
 
-  /** Such a replica has no peer to wait for, so it campaigns as soon as it may. */
-  private get electsItself(): boolean {
-    return this.core.quorums.isElectionQuorum(new Set([this.core.id]));
-  }
-
-  get role(): PaxosRole {
-    if (this.leading !== null) return 'leader';
-    return this.election.phase === 'idle' ? 'follower' : 'candidate';
-  }
-
-  /** The leader's id as far as is known here; null while there is none. */
-  get leaderId(): number | null {
-    return this.leading !== null ? this.core.id : this.acceptor.leader;
-  }
-
-  /** The ballot of `leaderId`. */
-  get ballot(): Ballot {
-    return this.leading?.ballot ?? this.acceptor.leaderBallot;
-  }
-
-  get promised(): Ballot {
-    return this.core.promised;
-  }
-
-  get accepted(): Ballot {
-    return this.core.accepted;
-  }
-
-  get configuration(): Configuration {
-    return this.core.configuration;
-  }
-
-  get decidedSlot(): number {
-    return this.core.decided;
-  }
-
-  /** How far the leader has decided, which may be beyond this log; 0 except on a follower. */
-  get leaderDecidedSlot(): number {
-    return this.leading === null && this.acceptor.leader !== null ? this.acceptor.leaderDecided : 0;
-  }
-
-  /** The last slot that was handed out to be applied. */
-  get deliveredSlot(): number {
-    return this.core.delivered;
-  }
-
-  /**
-   * The last delivered slot that is durable here. Read the log on disk only up to this slot: after
-   * it, the disk may still hold entries that an adopted log replaces.
-   */
-  get storedSlot(): number {
-    return this.core.stored;
-  }
-
-  /** The last slot on this replica's disk, decided or not. */
-  get durableSlot(): number {
-    return this.core.durable;
-  }
-
-  /** The entries that wait for the disk, as a share of the limit for running ahead. */
-  get unwrittenShare(): number {
-    return this.core.unwrittenShare;
-  }
-
-  /** True while `runAhead` is on and its memory limit is not reached. */
-  get runsAhead(): boolean {
-    return this.core.runsAhead;
-  }
-
-  /**
-   * Sets whether chosen entries are delivered before they are durable here. They are durable on a
-   * write quorum, so a crash loses none of them. Votes, promises and the watermark still wait for
-   * the disk, and the caller must keep snapshots at or below `storedSlot`.
-   */
-  runAhead(isAllowed: boolean): void {
-    this.core.runAhead(isAllowed);
-  }
-
-  /** On the leader: the highest slot that any replica may know to be decided. */
-  get readIndex(): number {
-    return this.leading?.readIndex ?? this.core.decided;
-  }
-
-  get lastSlot(): number {
-    return this.core.log.lastSlot;
-  }
-
-  /** Null if the slot is not in memory. */
-  hashAt(slot: number): Uint8Array | null {
-    return this.core.log.hashAt(slot);
-  }
-
-  get isCorrupt(): boolean {
-    return this.core.isCorrupt;
-  }
-
-  /** A peer remembers more of this replica than it has, and no leader has repaired it yet. */
-  get isRolledBack(): boolean {
-    return this.core.isRolledBack;
-  }
-
-  /** What peers should remember of this replica; null while it is being written. */
-  get watermark(): Watermark | null {
-    return this.core.watermark;
-  }
-
-  /** True while there is no other member. */
-  get isAlone(): boolean {
-    return this.core.isAlone;
-  }
-
-  /** Bodies of entries up to here are no longer referred to. */
-  get releasedSlot(): number {
-    return this.core.log.baseSlot;
-  }
-
-  /** The leader's first entry has to be proposed now, with `EntryKind.opening`. */
-  get wantsOpening(): boolean {
-    return this.leading?.wantsOpening ?? false;
-  }
-
-  /** Batches may be proposed. */
-  get isOpen(): boolean {
-    return this.leading?.isOpen === true && this.core.openStopSign === null;
-  }
-
-  /** On the leader: the replication progress of each peer. */
-  get progress(): Iterable<FollowerProgress> {
-    return this.leading?.peers ?? [];
-  }
-
-  /** On the leader: true if the peer has disconnected or timed out, however current its log is. */
-  isSilent({ id, silentTicks }: FollowerProgress): boolean {
-    return this.lost.has(id) || silentTicks >= this.core.options.electionTicks;
-  }
-
-  /** Only while `isOpen`, or `wantsOpening` for the opening; returns the slot. */
-  propose(kind: number, body: Uint8Array): number {
-    const leader = this.leading;
-    if (leader === null) throw new Error('only a leader proposes');
-    return leader.propose(kind, body);
-  }
-
-  /**
-   * Asks a quorum whether this leader still is one. The answer has come once `confirmedProbe`
-   * reaches the number returned, while the same ballot lasts; 0 if this replica does not lead.
-   */
-  confirm(): number {
-    return this.leading?.confirm() ?? 0;
-  }
-
-  get confirmedProbe(): number {
-    return this.leading?.confirmedProbe ?? 0;
-  }
-
-  /**
-   * True if this replica follows `ballot` and has certainly promised no higher one. A heartbeat
-   * reply states the same, but only in the order of the messages.
-   */
-  endorses(ballot: Ballot): boolean {
-    return !this.abstains && this.acceptor.endorses(ballot);
-  }
-
-  /** True if this replica leads, and forms a write quorum with the peer. */
-  decidesWith(peer: number): boolean {
-    return this.leading?.decidesWith(peer) ?? false;
-  }
-
-  /** The peer endorsed `ballot` when it got this request. The caller numbers its requests. */
-  receiveEndorsement(from: number, ballot: Ballot, request: number): void {
-    this.leading?.onEndorsement(from, ballot, request);
-  }
-
-  /** The latest request that a write quorum has endorsed; 0 if this replica does not lead. */
-  get endorsedRequest(): number {
-    return this.leading?.endorsedRequest ?? 0;
-  }
+  // Events
 
   receive(from: number, message: Message): void {
     const { uncounted } = this.core;
     if (uncounted.size > 0 && uncounted.has(from) && !this.isFollowerReply(message)) return;
-    if (this.lost.size > 0) this.lost.delete(from);
+    if (this.shared.lost.size > 0) this.shared.lost.delete(from);
     const { adaptiveTimeouts, promised, id } = this.core;
     const { round, replica } = message.ballot;
-    const isCurrent = round >= promised.round && (replica !== id || this.leading !== null);
+    const isCurrent = round >= promised.round && (replica !== id || this.shared.leading !== null);
     adaptiveTimeouts.onMessage(from, message, isCurrent);
     if (this.core.isRolledBack) this.core.freshBallots.note(from, message, this.core.promised);
     this.dispatch(from, message);
@@ -251,197 +72,76 @@ export class Paxos {
    */
   receiveBytes(from: number): void {
     const { uncounted, adaptiveTimeouts } = this.core;
-    if (this.leading === null && uncounted.has(from)) return;
+    if (this.shared.leading === null && uncounted.has(from)) return;
     // Two followers exchange only keepalives, whose intervals would look like late messages.
-    const isExpected = this.leading !== null || from === this.acceptor.awaited;
+    const isExpected = this.shared.leading !== null || from === this.acceptor.awaited;
     const ticks = isExpected ? adaptiveTimeouts.onBytes(from) : null;
-    if (this.leading === null) this.election.onBytes(from, ticks);
-    else this.leading.onBytes(from);
+    if (this.shared.leading === null) this.election.onBytes(from, ticks);
+    else this.shared.leading.onBytes(from);
   }
 
-  /** True while a timeout is longer than configured. */
-  get isBackedOff(): boolean {
-    return this.core.adaptiveTimeouts.isBackedOff;
+  /** The peer endorsed `ballot` when it got this request. The caller numbers its requests. */
+  receiveEndorsement(from: number, ballot: Ballot, request: number): void {
+    this.shared.leading?.onEndorsement(from, ballot, request);
   }
 
-  /** By how much the election timeout is longer than configured. */
-  get extraTicks(): number {
-    return this.core.adaptiveTimeouts.electionTicks - this.core.options.electionTicks;
+  connected(peer: number): void {
+    this.acceptor.reconnected(peer);
+    this.shared.leading?.reconnected(peer);
+    if (this.shared.leading === null) this.election.askAgain();
   }
 
-  /** The leader, or the leader's quorum, is silent, and only a raised timeout keeps it in place. */
-  get isOverdue(): boolean {
-    if (this.extraTicks === 0) return false;
-    if (this.leading !== null) return this.leading.isOverdue;
-    const { electionTicks } = this.core.options;
-    return this.acceptor.hasLeader && this.acceptor.ticksSinceLeader >= electionTicks;
-  }
-
-  private isFollowerReply({ type }: Message): boolean {
-    return this.leading !== null && (type === 'accepted' || type === 'heartbeatReply');
-  }
-
-  /**
-   * Sets whether `peer` counts toward quorums, after its process or its admission has changed. An
-   * uncounted peer can follow this replica, but its votes and its leadership are ignored.
-   */
-  count(peer: number, isCounted: boolean): void {
-    if (isCounted) this.core.uncounted.delete(peer);
-    else this.core.uncounted.add(peer);
+  disconnected(peer: number): void {
+    this.shared.lost.add(peer);
+    this.core.adaptiveTimeouts.quit(peer);
+    this.acceptor.reconnected(peer);
+    // It may return on an older volume, and no longer be bound by its promise.
     this.election.forget(peer);
-    this.leading?.forget(peer);
-  }
-
-  /** Keeps this replica from leading and from promising until it is released. */
-  hold(isHeld: boolean): void {
-    if (isHeld === this.core.isHeld) return;
-    this.core.isHeld = isHeld;
-    const { election } = this;
-    if (isHeld && this.role !== 'follower') this.stepDown();
-    // A pre-vote that began during the hold lacks this replica's own grant.
-    if (!isHeld && (election.phase === 'preVoting' || this.electsItself)) election.start();
-    this.settle();
-  }
-
-  /**
-   * Keeps this replica from following a leader while its peers may still report a rollback. The
-   * leader may be deposed, and its log would hide the rollback. `hold` does the same for elections.
-   */
-  abstain(abstains: boolean): void {
-    const { unanswered } = this;
-    this.abstains = abstains;
-    this.unanswered = null;
-    if (unanswered !== null) this.receive(unanswered.from, unanswered.message);
-  }
-
-  /**
-   * A peer that has reached `latestConfigurationId` remembers this of the replica. True if the
-   * replica `had` less: it was rolled back, and its vote counts again only under a fresh ballot.
-   */
-  recall(
-    remembered: Watermark,
-    latestConfigurationId: number,
-    had: Watermark = this.extent,
-  ): boolean {
-    if (!this.core.recall(remembered, latestConfigurationId, had)) return false;
-    if (this.role !== 'follower') this.stepDown();
-    return true;
-  }
-
-  /** The most that a peer can remember of this replica, unless it was rolled back. */
-  get extent(): Watermark {
-    return this.core.extent;
-  }
-
-  /** The peer that reported the rollback was in a later configuration, so no election covers it. */
-  get awaitsLaterConfiguration(): boolean {
-    return this.core.rolledBackIn > this.core.configurationId;
-  }
-
-  /** No voter knows that later configuration. The mark stays, so an election needs all voters. */
-  stopAwaitingConfiguration(): void {
-    if (!this.awaitsLaterConfiguration) return;
-    this.core.rolledBackIn = this.core.configurationId;
-    this.core.saveState();
+    if (this.shared.leading === null && this.acceptor.leader === peer) this.election.hurry(peer);
   }
 
   tick(): void {
     this.undecidedEntryCheck.tick();
     this.core.adaptiveTimeouts.tick();
     this.election.noteDecisions();
-    if (this.leading === null) this.election.tick();
-    else if (!this.leading.tick()) {
-      this.core.adaptiveTimeouts.noteSilence(this.leading.ballot.round);
+    if (this.shared.leading === null) this.election.tick();
+    else if (!this.shared.leading.tick()) {
+      this.core.adaptiveTimeouts.noteSilence(this.shared.leading.ballot.round);
       this.election.lostQuorum();
       this.stepDown();
-    } else if (this.leading.isStuck) {
+    } else if (this.shared.leading.isStuck) {
       this.core.adaptiveTimeouts.leaderWasStuck();
       this.election.delayCampaign();
       this.stepDown();
       this.onStuck();
-    } else if (this.leading.shouldRenew) {
+    } else if (this.shared.leading.shouldRenew) {
       this.stepDown();
       this.election.campaign();
     }
     this.settle();
   }
 
-  /** Without further input, only the last of this many ticks can have anything to do. */
-  get idleTicks(): number {
-    return this.leading?.idleTicks ?? this.election.idleTicks;
-  }
-
   /** Counts ticks that the caller has left out, because `idleTicks` allowed it. */
   skip(ticks: number): void {
     this.core.adaptiveTimeouts.skip(ticks);
-    if (this.leading === null) this.election.skip(ticks);
-    else this.leading.skip(ticks);
-  }
-
-  /** A leader sends its next heartbeat at the next tick. */
-  hastenHeartbeat(): void {
-    this.leading?.hastenHeartbeat();
-  }
-
-  /** While `isLast`, starts an election only after the other voters have had their turn. */
-  campaignLast(isLast = true): void {
-    this.election.campaignLast(isLast);
+    if (this.shared.leading === null) this.election.skip(ticks);
+    else this.shared.leading.skip(ticks);
   }
 
   /** Resets the election timer after a local stall, during which silence proves nothing. */
   stalled(): void {
-    if (this.leaderId !== null) this.core.adaptiveTimeouts.noteSilence(this.ballot.round);
+    if (this.status.leaderId !== null)
+      this.core.adaptiveTimeouts.noteSilence(this.status.ballot.round);
     this.election.stalled();
   }
 
   /** Every write handed out up to this number, counted from 1, is durable. */
   written(write: number): void {
     this.core.written(write);
-    this.leading?.decide();
+    this.shared.leading?.decide();
     this.acceptor.report();
     this.acceptor.count();
     this.settle();
-  }
-
-  connected(peer: number): void {
-    this.acceptor.reconnected(peer);
-    this.leading?.reconnected(peer);
-    if (this.leading === null) this.election.askAgain();
-  }
-
-  /** For a non-member (`isOutside`): sets the leader that a member has reported. */
-  setLeader(leader: number | null, ballot: Ballot): void {
-    this.acceptor.leader = leader;
-    this.acceptor.leaderBallot = ballot;
-  }
-
-  /**
-   * Sets whether another replica now votes under this one's id. If so, this one must not lead:
-   * peers unaware of the replacement could elect it as a second leader.
-   */
-  replaced(isReplaced: boolean): void {
-    if (isReplaced && !this.core.isReplaced) this.stepDown();
-    this.core.isReplaced = isReplaced;
-  }
-
-  disconnected(peer: number): void {
-    this.lost.add(peer);
-    this.core.adaptiveTimeouts.quit(peer);
-    this.acceptor.reconnected(peer);
-    // It may return on an older volume, and no longer be bound by its promise.
-    this.election.forget(peer);
-    if (this.leading === null && this.acceptor.leader === peer) this.election.hurry(peer);
-  }
-
-  /** Starts replicating to a non-member, so that it can catch up and join. */
-  addLearner(id: number): void {
-    this.learners.add(id);
-    this.leading?.addLearner(id);
-  }
-
-  removeLearner(id: number): void {
-    this.learners.delete(id);
-    this.leading?.removeLearner(id);
   }
 
   /**
@@ -458,7 +158,7 @@ export class Paxos {
     const atDecided = chained.find(({ slot }) => slot === core.decided);
     if (atDecided !== undefined && !core.log.agreesWith(atDecided)) return false;
     // Promises are relative to the log before this change, and a leader's log must not change.
-    const isBeaten = this.leading !== null && !core.holds(after, chained);
+    const isBeaten = this.shared.leading !== null && !core.holds(after, chained);
     const wasPreparing = this.election.phase === 'preparing';
     if (isBeaten || wasPreparing) this.stepDown();
     core.takeChosen(after, chained);
@@ -468,53 +168,153 @@ export class Paxos {
     return true;
   }
 
-  /** The anchor to fetch from: the last entry known here to be chosen. */
-  get learnFrom(): Anchor {
-    const { core } = this;
-    const hash = core.log.hashAt(core.decided);
-    if (hash === null) throw new Error('the last decided entry is in memory');
-    return { slot: core.decided, hash };
-  }
-
   /**
    * Restarts the log after an installed snapshot. No write may be in flight. Call it only if
    * `learn` did not know the anchor: after a matching anchor, the log may hold entries that were
    * chosen with this replica's vote.
    */
   installed(anchor: Anchor, configuration: Configuration): void {
-    if (this.leading !== null) throw new Error('a leader has nothing to install');
+    if (this.shared.leading !== null) throw new Error('a leader has nothing to install');
     this.stepDown();
     this.core.restart(anchor, configuration);
     this.settle();
   }
 
-  /** On the leader: the voters that could take over, best first. */
-  get successors(): Successor[] {
-    const responsive = [...this.progress].filter((peer) => !this.isSilent(peer));
-    return successorsAmong(responsive, this.core, this.ranks);
+  /**
+   * A peer that has reached `latestConfigurationId` remembers this of the replica. True if the
+   * replica `had` less: it was rolled back, and its vote counts again only under a fresh ballot.
+   */
+  recall(
+    remembered: Watermark,
+    latestConfigurationId: number,
+    had: Watermark = this.status.extent,
+  ): boolean {
+    if (!this.core.recall(remembered, latestConfigurationId, had)) return false;
+    if (this.status.role !== 'follower') this.stepDown();
+    return true;
   }
 
-  /** True if the successors that keep up can elect one of them, with or without this replica. */
-  canElectSuccessor(canPromise: boolean): boolean {
-    const ids = this.successors.flatMap(({ id, keepsUp }) => (keepsUp ? [id] : []));
-    return this.core.quorums.isElectionQuorum(new Set(canPromise ? [this.core.id, ...ids] : ids));
+  // Requests
+
+  /** Only while `isOpen`, or `wantsOpening` for the opening; returns the slot. */
+  propose(kind: number, body: Uint8Array): number {
+    const leader = this.shared.leading;
+    if (leader === null) throw new Error('only a leader proposes');
+    return leader.propose(kind, body);
+  }
+
+  /**
+   * Asks a quorum whether this leader still is one. The answer has come once `confirmedProbe`
+   * reaches the number returned, while the same ballot lasts; 0 if this replica does not lead.
+   */
+  confirm(): number {
+    return this.shared.leading?.confirm() ?? 0;
   }
 
   /** Asks the voter `to`, or the best one, to take over; false if it is not a successor. */
   handOver(to?: number): boolean {
-    const successor = this.successors.find(({ id }) => id === (to ?? id))?.id;
-    if (this.leading === null || successor === undefined) return false;
-    const { ballot } = this.leading;
+    const successor = this.status.successors.find(({ id }) => id === (to ?? id))?.id;
+    if (this.shared.leading === null || successor === undefined) return false;
+    const { ballot } = this.shared.leading;
     const { configurationId } = this.core;
     // Send decisions first, or the successor may ask for entries that have left memory here.
-    this.leading.announce();
+    this.shared.leading.announce();
     this.core.send(successor, { type: 'handOver', ballot, configurationId });
     return true;
   }
 
+  /** A leader sends its next heartbeat at the next tick. */
+  hastenHeartbeat(): void {
+    this.shared.leading?.hastenHeartbeat();
+  }
+
+  // Settings
+
+  /** Starts replicating to a non-member, so that it can catch up and join. */
+  addLearner(id: number): void {
+    this.learners.add(id);
+    this.shared.leading?.addLearner(id);
+  }
+
+  removeLearner(id: number): void {
+    this.learners.delete(id);
+    this.shared.leading?.removeLearner(id);
+  }
+
+  /**
+   * Sets whether `peer` counts toward quorums, after its process or its admission has changed. An
+   * uncounted peer can follow this replica, but its votes and its leadership are ignored.
+   */
+  setCounted(peer: number, isCounted: boolean): void {
+    if (isCounted) this.core.uncounted.delete(peer);
+    else this.core.uncounted.add(peer);
+    this.election.forget(peer);
+    this.shared.leading?.forget(peer);
+  }
+
+  /** Keeps this replica from leading and from promising until it is released. */
+  hold(isHeld: boolean): void {
+    if (isHeld === this.core.isHeld) return;
+    this.core.isHeld = isHeld;
+    const { election } = this;
+    if (isHeld && this.status.role !== 'follower') this.stepDown();
+    // A pre-vote that began during the hold lacks this replica's own grant.
+    if (!isHeld && (election.phase === 'preVoting' || this.electsItself)) election.start();
+    this.settle();
+  }
+
+  /**
+   * Keeps this replica from following a leader while its peers may still report a rollback. The
+   * leader may be deposed, and its log would hide the rollback. `hold` does the same for elections.
+   */
+  abstain(abstains: boolean): void {
+    const { unanswered } = this;
+    this.shared.abstains = abstains;
+    this.unanswered = null;
+    if (unanswered !== null) this.receive(unanswered.from, unanswered.message);
+  }
+
+  /**
+   * Sets whether another replica now votes under this one's id. If so, this one must not lead:
+   * peers unaware of the replacement could elect it as a second leader.
+   */
+  replaced(isReplaced: boolean): void {
+    if (isReplaced && !this.core.isReplaced) this.stepDown();
+    this.core.isReplaced = isReplaced;
+  }
+
+  /** While `isLast`, starts an election only after the other voters have had their turn. */
+  campaignLast(isLast = true): void {
+    this.election.campaignLast(isLast);
+  }
+
+  /**
+   * Sets whether chosen entries are delivered before they are durable here. They are durable on a
+   * write quorum, so a crash loses none of them. Votes, promises and the watermark still wait for
+   * the disk, and the caller must keep snapshots at or below `storedSlot`.
+   */
+  runAhead(isAllowed: boolean): void {
+    this.core.runAhead(isAllowed);
+  }
+
+  /** For a non-member (`isOutside`): sets the leader that a member has reported. */
+  setLeader(leader: number | null, ballot: Ballot): void {
+    this.acceptor.leader = leader;
+    this.acceptor.leaderBallot = ballot;
+  }
+
+  /** No voter knows that later configuration. The mark stays, so an election needs all voters. */
+  stopAwaitingConfiguration(): void {
+    if (!this.status.awaitsLaterConfiguration) return;
+    this.core.rolledBackIn = this.core.configurationId;
+    this.core.saveState();
+  }
+
+  // Output
+
   drain(): PaxosOutput {
-    if (this.leading === null) this.core.retain(0);
-    else this.leading.flush();
+    if (this.shared.leading === null) this.core.retain(0);
+    else this.shared.leading.flush();
     this.settle();
     const { output } = this.core;
     const { writes, sends, decided, fetchFrom, corruptFrom, corruptSlot } = output;
@@ -522,6 +322,15 @@ export class Paxos {
     if (isEmpty && (fetchFrom ?? corruptFrom ?? corruptSlot) === null) return NO_OUTPUT;
     this.core.output = emptyOutput();
     return output;
+  }
+
+  /** Such a replica has no peer to wait for, so it campaigns as soon as it may. */
+  private get electsItself(): boolean {
+    return this.core.quorums.isElectionQuorum(new Set([this.core.id]));
+  }
+
+  private isFollowerReply({ type }: Message): boolean {
+    return this.shared.leading !== null && (type === 'accepted' || type === 'heartbeatReply');
   }
 
   /** Messages to itself are delivered at once. */
@@ -541,7 +350,7 @@ export class Paxos {
   private dispatch(from: number, message: Message): void {
     switch (message.type) {
       case 'preVote':
-        this.election.onPreVote(from, message, this.leading !== null);
+        this.election.onPreVote(from, message, this.shared.leading !== null);
         return;
       case 'preVoteReply':
         this.election.onPreVoteReply(from, message);
@@ -556,19 +365,20 @@ export class Paxos {
         this.onNack(from, message);
         return;
       case 'accepted':
-        if (this.leading === null) this.acceptor.onVote(from, message);
-        else this.leading.onAccepted(from, message);
+        if (this.shared.leading === null) this.acceptor.onVote(from, message);
+        else this.shared.leading.onAccepted(from, message);
         return;
       case 'heartbeatReply':
-        this.leading?.onHeartbeatReply(from, message);
+        this.shared.leading?.onHeartbeatReply(from, message);
         return;
       default:
         this.dispatchFromLeader(from, message);
     }
   }
+
   private dispatchFromLeader(from: number, message: FromLeader): void {
     if (this.acceptor.refuses(from, message) || this.acceptor.ignores(message)) return;
-    if (this.abstains) {
+    if (this.shared.abstains) {
       if (message.type === 'heartbeat') this.unanswered = { from, message };
       return;
     }
@@ -603,7 +413,7 @@ export class Paxos {
   }
 
   private onNack(from: number, message: Nack): void {
-    const { leading } = this;
+    const { leading } = this.shared;
     this.election.onNack(from, message);
     if (leading === null || !sameBallot(message.ballot, leading.ballot)) return;
     // A nack only for a stale configuration does not end leadership, because this may be the only
@@ -612,19 +422,19 @@ export class Paxos {
   }
 
   private lead(result: ElectionResult): void {
-    this.leading = new Leader(this.core, result, this.learners);
+    this.shared.leading = new Leader(this.core, result, this.learners);
     this.acceptor.leader = null;
   }
 
   private stepDown(): void {
-    this.leading = null;
+    this.shared.leading = null;
     this.acceptor.leader = null;
     this.election.abandon();
   }
 
   /** Stops leading or campaigning, because a peer does so under a ballot that is not stale. */
   private yieldTo(): void {
-    this.leading = null;
+    this.shared.leading = null;
     if (this.election.phase !== 'idle') this.election.abandon();
   }
 
@@ -636,7 +446,8 @@ export class Paxos {
    * alone accepted under 5.
    */
   private configurationChanged(): void {
-    const { leading, core } = this;
+    const { core } = this;
+    const { leading } = this.shared;
     if (leading === null) return;
     leading.announce();
     if (core.isVoter) {

@@ -54,7 +54,7 @@ it('a round that was promised before the rollback was known is not fresh', () =>
 it('a rolled-back voter decides nothing for a deposed leader whose election it had missed', () => {
   const trio = running();
   const [back] = trio.leaders;
-  const remembered = trio.core(back).watermark;
+  const remembered = trio.core(back).status.watermark;
   trio.down.add(back);
   trio.run(100);
   // Its round is above the promise that a peer remembers, so only its messages can date it.
@@ -64,13 +64,13 @@ it('a rolled-back voter decides nothing for a deposed leader whose election it h
   trio.run(200);
   const slot = trio.core(trio.leaders[0]).propose(EntryKind.batch, Uint8Array.of(1));
   trio.exchange(4);
-  expect(trio.core(intact).decidedSlot).toBe(slot);
+  expect(trio.core(intact).status.decidedSlot).toBe(slot);
 
   trio.down.add(intact).delete(deposed);
   trio.rollBack(back, remembered);
-  const { decidedSlot } = trio.core(deposed);
+  const { decidedSlot } = trio.core(deposed).status;
   const rival = trio.core(deposed).propose(EntryKind.batch, Uint8Array.of(2));
   trio.run(20);
-  expect(trio.core(back).lastSlot).toBe(rival);
-  expect(trio.core(deposed).decidedSlot).toBe(decidedSlot);
+  expect(trio.core(back).status.lastSlot).toBe(rival);
+  expect(trio.core(deposed).status.decidedSlot).toBe(decidedSlot);
 });

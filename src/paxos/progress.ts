@@ -3,7 +3,7 @@ const SLOW_TICKS = 2;
 /** How far one peer has followed the leader, under the leader's ballot. */
 export class FollowerProgress {
   readonly id: number;
-  /** Whether the peer's vote counts. False while it follows without a vote (`Paxos.count`). */
+  /** Whether the peer's vote counts. False while it follows without a vote (`Paxos.setCounted`). */
   readonly isCounted: boolean;
   /** The peer and the leader together form a write quorum. */
   readonly decidesWithLeader: boolean;

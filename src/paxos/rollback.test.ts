@@ -42,7 +42,7 @@ describe('a rolled-back voter', () => {
     trio.run();
     trio.start(back, trio.states.get(back));
     trio.run();
-    expect([trio.leaders, trio.core(back).isRolledBack]).toEqual([[], true]);
+    expect([trio.leaders, trio.core(back).status.isRolledBack]).toEqual([[], true]);
     trio.down.clear();
     trio.run();
     expect(trio.leaders).toHaveLength(1);
@@ -53,45 +53,45 @@ describe('a rolled-back voter', () => {
     const trio = running();
     const [frozen = 0] = trio.leaders;
     const [back = 0, intact = 0] = IDS.filter((id) => id !== frozen);
-    const remembered = trio.core(back).watermark;
+    const remembered = trio.core(back).status.watermark;
     trio.down.add(frozen);
     trio.run();
     const acknowledged = trio.core(trio.leaders[0] ?? 0).propose(EntryKind.batch, BODY);
     trio.exchange(4);
-    const hash = trio.core(intact).hashAt(acknowledged);
-    expect(trio.core(intact).decidedSlot).toBe(acknowledged);
+    const hash = trio.core(intact).status.hashAt(acknowledged);
+    expect(trio.core(intact).status.decidedSlot).toBe(acknowledged);
     trio.down.add(intact);
     trio.rollBack(back, remembered);
 
     trio.down.delete(frozen);
-    const { decidedSlot } = trio.core(frozen);
+    const { decidedSlot } = trio.core(frozen).status;
     const slot = trio.core(frozen).propose(EntryKind.batch, BODY);
     const probe = trio.core(frozen).confirm();
     trio.run(20);
-    expect(trio.core(back).lastSlot).toBe(slot);
-    expect([frozen, back].map((id) => trio.core(id).decidedSlot)).toEqual([
+    expect(trio.core(back).status.lastSlot).toBe(slot);
+    expect([frozen, back].map((id) => trio.core(id).status.decidedSlot)).toEqual([
       decidedSlot,
       decidedSlot,
     ]);
-    expect(trio.core(frozen).confirmedProbe).toBeLessThan(probe);
+    expect(trio.core(frozen).status.confirmedProbe).toBeLessThan(probe);
     trio.run();
-    expect([trio.leaders, trio.core(back).isRolledBack]).toEqual([[], true]);
+    expect([trio.leaders, trio.core(back).status.isRolledBack]).toEqual([[], true]);
 
     trio.down.clear();
     trio.run();
-    expect(trio.core(back).isRolledBack).toBe(false);
-    expect(trio.core(back).hashAt(acknowledged)).toEqual(hash);
+    expect(trio.core(back).status.isRolledBack).toBe(false);
+    expect(trio.core(back).status.hashAt(acknowledged)).toEqual(hash);
   });
 
   it('is repaired by one new ballot of a leader that has a quorum without it', () => {
     const trio = running();
     const [leader = 0] = trio.leaders;
     const [back = 0] = IDS.filter((id) => id !== leader);
-    const { round } = trio.core(leader).ballot;
+    const { round } = trio.core(leader).status.ballot;
     trio.rollBack(back);
     trio.run();
-    expect(trio.core(back).ballot).toEqual({ round: round + 1, replica: leader });
-    expect(trio.core(back).isRolledBack).toBe(false);
+    expect(trio.core(back).status.ballot).toEqual({ round: round + 1, replica: leader });
+    expect(trio.core(back).status.isRolledBack).toBe(false);
   });
 
   it('is repaired by all voters if the leader has no quorum without the rolled-back ones', () => {
@@ -100,20 +100,20 @@ describe('a rolled-back voter', () => {
     for (const id of followers) trio.rollBack(id);
     trio.run();
     expect(trio.leaders).toHaveLength(1);
-    expect(IDS.filter((id) => trio.core(id).isRolledBack)).toEqual([]);
+    expect(IDS.filter((id) => trio.core(id).status.isRolledBack)).toEqual([]);
   });
 
   it('counts when all voters promise, and the best log wins', () => {
     const trio = running();
     const [leader = 0] = trio.leaders;
     const [intact = 0, back = 0] = IDS.filter((id) => id !== leader);
-    const first = trio.core(intact).hashAt(1);
+    const first = trio.core(intact).status.hashAt(1);
     trio.rollBack(leader);
     trio.rollBack(back);
     trio.run();
     expect(trio.leaders).toHaveLength(1);
-    expect(trio.core(back).hashAt(1)).toEqual(first);
-    expect(IDS.filter((id) => trio.core(id).isRolledBack)).toEqual([]);
+    expect(trio.core(back).status.hashAt(1)).toEqual(first);
+    expect(IDS.filter((id) => trio.core(id).status.isRolledBack)).toEqual([]);
   });
 
   it('does not lead alone while it lacks a configuration that a peer has', () => {
@@ -122,7 +122,7 @@ describe('a rolled-back voter', () => {
     core.hold(false);
     for (let i = 0; i < 200; i++) core.tick();
     expect(core.drain().writes.map(({ kind }) => kind)).toEqual(['state']);
-    expect(core.promised).toEqual(ballot(3));
+    expect(core.status.promised).toEqual(ballot(3));
   });
 });
 
@@ -131,7 +131,7 @@ it('a rolled-back voter does not answer a leader that can decide nothing without
   pair.run();
   const [leader = 0] = pair.leaders;
   const back = 3 - leader;
-  const { round } = pair.core(leader).ballot;
+  const { round } = pair.core(leader).status.ballot;
   const answered = new Set<number>();
   pair.passes = (_, { message }) => {
     if (message.type === 'heartbeatReply') answered.add(message.ballot.round);
@@ -142,7 +142,7 @@ it('a rolled-back voter does not answer a leader that can decide nothing without
   answered.clear();
   pair.run();
   expect(answered).not.toContain(round);
-  expect([pair.leaders.length, pair.core(back).isRolledBack]).toEqual([1, false]);
+  expect([pair.leaders.length, pair.core(back).status.isRolledBack]).toEqual([1, false]);
 });
 
 it('a candidate of five voters does not win with a promise that a rollback has undone', () => {
@@ -150,41 +150,41 @@ it('a candidate of five voters does not win with a promise that a rollback has u
   five.run();
   const [leader = 0] = five.leaders;
   const [candidate = 0, back = 0, late = 0] = [1, 2, 3, 4, 5].filter((id) => id !== leader);
-  const remembered = five.core(back).watermark;
+  const remembered = five.core(back).status.watermark;
   const connect = (...ids: number[]): void => {
     five.passes = (from, { to }) => ids.includes(from) && ids.includes(to);
   };
   // The candidate's ballot is higher than the one that will repair the voter.
   const high = { round: 50, replica: leader };
-  const base = { ballot: five.core(leader).ballot, configurationId: 1 };
+  const base = { ballot: five.core(leader).status.ballot, configurationId: 1 };
   five.core(candidate).receive(back, { type: 'nack', ...base, promised: high, behind: false });
   five.core(candidate).receive(leader, { type: 'handOver', ...base });
   connect(candidate, back);
   five.exchange(4);
-  expect(five.core(back).promised).toEqual({ round: 51, replica: candidate });
+  expect(five.core(back).status.promised).toEqual({ round: 51, replica: candidate });
 
   // The candidate is frozen, and so does not notice the restart.
   five.down.add(candidate);
   five.start(back).recall(remembered as Watermark, 1);
-  five.core(leader).count(back, true);
+  five.core(leader).setCounted(back, true);
   five.passes = () => true;
   five.run();
-  expect([five.leaders, five.core(back).isRolledBack]).toEqual([[leader], false]);
+  expect([five.leaders, five.core(back).status.isRolledBack]).toEqual([[leader], false]);
   five.down.add(late);
   const slot = five.core(leader).propose(EntryKind.batch, BODY);
   five.exchange(4);
-  expect(five.core(leader).decidedSlot).toBe(slot);
-  const hash = five.core(leader).hashAt(slot);
+  expect(five.core(leader).status.decidedSlot).toBe(slot);
+  const hash = five.core(leader).status.hashAt(slot);
 
   five.down.clear();
   connect(candidate, late);
   five.run(8);
-  expect(five.core(late).promised).toEqual({ round: 51, replica: candidate });
-  expect(five.core(candidate).role).toBe('candidate');
+  expect(five.core(late).status.promised).toEqual({ round: 51, replica: candidate });
+  expect(five.core(candidate).status.role).toBe('candidate');
   five.passes = () => true;
   five.run();
   expect(five.leaders).toHaveLength(1);
-  expect(five.core(late).hashAt(slot)).toEqual(hash);
+  expect(five.core(late).status.hashAt(slot)).toEqual(hash);
 });
 
 describe('with election quorums that need not overlap', () => {
@@ -193,7 +193,7 @@ describe('with election quorums that need not overlap', () => {
     const all = new Trio(ids, { electionSize, writeSize });
     all.run();
     const [leader = 0] = all.leaders;
-    const marked = () => ids.filter((id) => all.core(id).isRolledBack);
+    const marked = () => ids.filter((id) => all.core(id).status.isRolledBack);
     return { all, ids, leader, followers: ids.filter((id) => id !== leader), marked };
   }
 
@@ -203,16 +203,16 @@ describe('with election quorums that need not overlap', () => {
   ])('no write is lost to a leader elected by a rolled-back voter that %s', (_, promises) => {
     const { all, ids, leader, followers, marked } = flexible(4, 2, 3);
     const [rival = 0, back = 0] = followers;
-    const remembered = all.core(back).watermark;
-    const before = all.core(leader).decidedSlot;
+    const remembered = all.core(back).status.watermark;
+    const before = all.core(leader).status.decidedSlot;
     // The rival's ballot is higher than those that try to repair the voter.
     const high = { round: 50, replica: leader };
-    const base = { ballot: all.core(leader).ballot, configurationId: 1 };
+    const base = { ballot: all.core(leader).status.ballot, configurationId: 1 };
     all.core(rival).receive(back, { type: 'nack', ...base, promised: high, behind: false });
     all.core(rival).receive(leader, { type: 'handOver', ...base });
     all.passes = (from, { to }) => [from, to].every((id) => id === rival || id === back);
     all.exchange(4);
-    expect(all.core(rival).role).toBe('leader');
+    expect(all.core(rival).status.role).toBe('leader');
 
     all.down.add(rival);
     all.core(leader).propose(EntryKind.batch, BODY);
@@ -222,7 +222,7 @@ describe('with election quorums that need not overlap', () => {
       if (message.type === 'prepare' && to === back) return promises;
       return !('decided' in message) || message.decided <= before;
     };
-    const decider = () => ids.find((id) => all.core(id).decidedSlot > before);
+    const decider = () => ids.find((id) => all.core(id).status.decidedSlot > before);
     for (let i = 0; i < 400 && decider() === undefined; i++) all.run(1);
     const cutOff = decider() ?? leader;
     const acknowledged = [...(all.decided.get(cutOff) ?? [])];
@@ -278,11 +278,14 @@ it('a voter that does not count follows the leader, but decides nothing', () => 
   const [leader = 0] = trio.leaders;
   const [copy = 0, other = 0] = IDS.filter((id) => id !== leader);
   trio.down.add(other);
-  trio.core(leader).count(copy, false);
+  trio.core(leader).setCounted(copy, false);
   const slot = trio.core(leader).propose(EntryKind.batch, new Uint8Array(1));
   trio.run(20);
-  expect(trio.core(copy).lastSlot).toBe(slot);
-  expect([leader, copy].map((id) => trio.core(id).decidedSlot)).toEqual([slot - 1, slot - 1]);
+  expect(trio.core(copy).status.lastSlot).toBe(slot);
+  expect([leader, copy].map((id) => trio.core(id).status.decidedSlot)).toEqual([
+    slot - 1,
+    slot - 1,
+  ]);
   trio.run();
   expect(trio.leaders).toEqual([]);
 });
@@ -293,10 +296,13 @@ it('an abstaining voter follows no leader, and answers the last heartbeat when i
   trio.core(3).abstain(true);
   trio.run();
   expect(trio.leaders).toHaveLength(1);
-  expect([trio.core(3).leaderId, trio.core(3).lastSlot]).toEqual([null, 0]);
+  expect([trio.core(3).status.leaderId, trio.core(3).status.lastSlot]).toEqual([null, 0]);
   trio.core(3).abstain(false);
   trio.exchange(6);
-  expect([trio.core(3).leaderId, trio.core(3).decidedSlot]).toEqual([trio.leaders[0], 1]);
+  expect([trio.core(3).status.leaderId, trio.core(3).status.decidedSlot]).toEqual([
+    trio.leaders[0],
+    1,
+  ]);
 });
 
 it('a held voter promises nothing until it is released', () => {
@@ -304,7 +310,7 @@ it('a held voter promises nothing until it is released', () => {
   trio.down.add(3);
   trio.core(2).hold(true);
   trio.run();
-  expect([trio.leaders, trio.core(2).promised]).toEqual([[], NO_BALLOT]);
+  expect([trio.leaders, trio.core(2).status.promised]).toEqual([[], NO_BALLOT]);
   trio.core(2).hold(false);
   trio.run();
   expect(trio.leaders).toHaveLength(1);
@@ -324,6 +330,6 @@ it('refuses fetched entries that contradict a slot decided since the fetch began
     );
     return paxos.learn(options.applied, entries, hash);
   };
-  expect([learn(1, 2), learn(1, 9, 3), paxos.decidedSlot]).toEqual([true, false, 2]);
-  expect([learn(1, 2, 3), paxos.decidedSlot]).toEqual([true, 3]);
+  expect([learn(1, 2), learn(1, 9, 3), paxos.status.decidedSlot]).toEqual([true, false, 2]);
+  expect([learn(1, 2, 3), paxos.status.decidedSlot]).toEqual([true, 3]);
 });

@@ -166,10 +166,10 @@ export class Solo {
 
   /** A reply has the ballot that it answers, and another message its sender's ballot of round 1. */
   receive(from: number, type: Message['type'], fields: object = {}): this {
-    const own = REPLIES.has(type) ? this.paxos.promised : ballot(1, from);
+    const own = REPLIES.has(type) ? this.paxos.status.promised : ballot(1, from);
     const base = {
       ballot: type === 'preVoteReply' ? this.askedFor : own,
-      configurationId: this.paxos.configuration.id,
+      configurationId: this.paxos.status.configuration.id,
     };
     const message = { ...DEFAULTS, type, ...base, ...fields } as Message;
     return this.step((paxos) => paxos.receive(from, message));
@@ -188,15 +188,15 @@ export class Solo {
   }
 
   /** A follower acknowledges this leader's log up to `slot`. */
-  acknowledge(from: number, slot = this.paxos.lastSlot, fields: object = {}): this {
+  acknowledge(from: number, slot = this.paxos.status.lastSlot, fields: object = {}): this {
     const { paxos } = this;
-    const hash = paxos.hashAt(slot) ?? NO_HASH;
-    return this.receive(from, 'accepted', { ballot: paxos.ballot, slot, hash, ...fields });
+    const hash = paxos.status.hashAt(slot) ?? NO_HASH;
+    return this.receive(from, 'accepted', { ballot: paxos.status.ballot, slot, hash, ...fields });
   }
 
   /** A follower that has the whole log answers the latest heartbeat. */
   reply(from: number, fields: object = {}): this {
-    const { lastSlot: last, decidedSlot: decided } = this.paxos;
+    const { lastSlot: last, decidedSlot: decided } = this.paxos.status;
     return this.receive(from, 'heartbeatReply', { probe: this.probe, last, decided, ...fields });
   }
 
@@ -225,11 +225,11 @@ export class Solo {
   }
 
   progressOf(peer: number): FollowerProgress {
-    return [...this.paxos.progress].find(({ id }) => id === peer) as FollowerProgress;
+    return [...this.paxos.status.progress].find(({ id }) => id === peer) as FollowerProgress;
   }
 
   get peers(): number[] {
-    const { voters } = this.paxos.configuration.quorums;
+    const { voters } = this.paxos.status.configuration.quorums;
     return voters.map(({ id }) => id).filter((id) => id !== this.core.id);
   }
 
@@ -282,10 +282,10 @@ export function campaigning(setup: Setup = {}): Solo {
 export function leading(setup: Setup = {}): Solo {
   const solo = campaigning(setup);
   const { paxos, peers } = solo;
-  const promise = { after: paxos.learnFrom, decided: paxos.decidedSlot };
+  const promise = { after: paxos.status.learnFrom, decided: paxos.status.decidedSlot };
   for (const id of peers) solo.receive(id, 'promise', promise);
   // With five voters it checks the promises.
-  for (const id of peers) solo.receive(id, 'preVoteReply', { promised: paxos.promised });
+  for (const id of peers) solo.receive(id, 'preVoteReply', { promised: paxos.status.promised });
   solo.step(() => paxos.propose(EntryKind.opening, new Uint8Array(1)));
   for (const id of peers) solo.acknowledge(id).reply(id);
   return solo;

@@ -53,7 +53,7 @@ export class Trio {
   }
 
   get leaders(): number[] {
-    return this.ids.filter((id) => !this.down.has(id) && this.core(id).isOpen);
+    return this.ids.filter((id) => !this.down.has(id) && this.core(id).status.isOpen);
   }
 
   run(ticks = 400): void {
@@ -75,7 +75,7 @@ export class Trio {
   /** False if the core had nothing to do. */
   private step(id: number): boolean {
     const core = this.core(id);
-    if (core.wantsOpening) core.propose(EntryKind.opening, new Uint8Array(1));
+    if (core.status.wantsOpening) core.propose(EntryKind.opening, new Uint8Array(1));
     const output = core.drain();
     if (output === NO_OUTPUT) return false;
     const { writes, sends, decided, fetchFrom } = output;
@@ -97,15 +97,15 @@ export class Trio {
   }
 
   private fetch(core: Paxos, from: number): void {
-    const after = core.learnFrom;
+    const after = core.status.learnFrom;
     const entries = this.decided.get(from)?.slice(after.slot) ?? [];
     core.learn(after, entries, (entries.at(-1) ?? after).hash);
   }
 
   /** Empties the voter's disk, and tells it what a peer remembers. */
-  rollBack(id: number, remembered: Watermark | null = this.core(id).watermark): void {
+  rollBack(id: number, remembered: Watermark | null = this.core(id).status.watermark): void {
     expect(this.start(id).recall(remembered as Watermark, 1)).toBe(true);
-    for (const peer of this.ids) if (peer !== id) this.core(peer).count(id, true);
+    for (const peer of this.ids) if (peer !== id) this.core(peer).setCounted(id, true);
   }
 }
 

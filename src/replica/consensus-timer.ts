@@ -50,7 +50,7 @@ export class ConsensusTimer {
       }
       // A server that is short of CPU time must count only the ticks for which it has run.
       const isDelayed = scheduler.nowMs - scheduler.delayedMs < 2 * GRID_MS;
-      task.sleep(isDelayed || this.hasWork() ? 0 : paxos.idleTicks * TICK_MS);
+      task.sleep(isDelayed || this.hasWork() ? 0 : paxos.status.idleTicks * TICK_MS);
     });
     this.task = task;
     return task.stop;
@@ -86,7 +86,11 @@ export class ConsensusTimer {
   /** How many of these ticks Paxos may count. A leader or a candidate counts all of them. */
   private limitTicks(ticks: number): number {
     const { scheduler, paxos } = this;
-    if (!scheduler.stallsOften || paxos.leaderId === null || paxos.role !== 'follower')
+    if (
+      !scheduler.stallsOften ||
+      paxos.status.leaderId === null ||
+      paxos.status.role !== 'follower'
+    )
       return ticks;
     const { nowMs } = scheduler;
     const fromMs = Math.max(this.countedUntilMs, nowMs - STALLING_BURST_TICKS * STALLING_TICK_MS);

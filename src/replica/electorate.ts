@@ -1,5 +1,5 @@
 import type { Message } from '../paxos/messages.ts';
-import type { Paxos } from '../paxos/paxos.ts';
+import type { PaxosStatus } from '../paxos/status.ts';
 import type { State } from '../state/state.ts';
 
 /**
@@ -17,7 +17,7 @@ import type { State } from '../state/state.ts';
  */
 export function isFromVoter(
   { type }: Pick<Message, 'type'>,
-  { configuration }: Pick<Paxos, 'configuration'>,
+  { configuration }: Pick<PaxosStatus, 'configuration'>,
   { membership }: Pick<State, 'membership'>,
 ): boolean {
   // The first configuration replaces no replica, and a standalone server's log records it late.

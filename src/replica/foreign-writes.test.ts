@@ -13,7 +13,9 @@ function forge(group: TestGroup, { attachment }: TestClient, sequence: number): 
   const writer = new Writer();
   writer.buffer(encodeCommand({ ...command, sequence, body }));
   const replica = group.replica(group.leader());
-  expect(replica.inbox.onForward(300, replica.paxos.ballot, sequence, writer.written())).toBe(true);
+  expect(
+    replica.inbox.onForward(300, replica.paxos.status.ballot, sequence, writer.written()),
+  ).toBe(true);
   group.clock.advance(10);
 }
 

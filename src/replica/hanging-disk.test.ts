@@ -25,7 +25,7 @@ describe('a disk that does not answer', () => {
     expect(group.replica(victim).heldUpMs).toBeGreaterThan(1_000);
     // Twice the retained log, and one window.
     const { paxos } = group.replica(victim);
-    const heldBytes = (paxos.lastSlot - paxos.storedSlot) * DATA.length;
+    const heldBytes = (paxos.status.lastSlot - paxos.status.storedSlot) * DATA.length;
     expect(heldBytes).toBeGreaterThan(2_000_000);
     expect(heldBytes).toBeLessThan(2_400_000);
 
@@ -46,9 +46,11 @@ describe('a disk that does not answer', () => {
       group.clock.advance(i % 1_000 === 0 ? 100 : 0);
     }
     const { paxos } = group.replica(victim);
-    expect(group.replica(leader).paxos.decidedSlot).toBeGreaterThan(6_000);
-    expect(paxos.deliveredSlot - paxos.storedSlot).toBeGreaterThan(5_000);
-    expect(paxos.unwrittenShare).toBe((paxos.lastSlot - paxos.storedSlot) / 32_768);
+    expect(group.replica(leader).paxos.status.decidedSlot).toBeGreaterThan(6_000);
+    expect(paxos.status.deliveredSlot - paxos.status.storedSlot).toBeGreaterThan(5_000);
+    expect(paxos.status.unwrittenShare).toBe(
+      (paxos.status.lastSlot - paxos.status.storedSlot) / 32_768,
+    );
   });
 
   it('marks a leader with a full disk as held up if its peers can decide, until the leader changes', () => {
@@ -90,7 +92,7 @@ describe.each(['leader', 'follower'])('a %s with a stalled disk', (role) => {
     const id = role === 'leader' ? group.leader() : group.followers()[0];
     const client = group.client(id, 600_000);
     const replica = group.replica(id);
-    const { storedSlot } = replica.paxos;
+    const { storedSlot } = replica.paxos.status;
     group.store(id).automatic = false;
     const write = (path: string, waitMs: number): boolean => {
       group.create(id, client, path);
@@ -113,7 +115,10 @@ describe.each(['leader', 'follower'])('a %s with a stalled disk', (role) => {
       if (from === id && message.type === 'accepted') votes.push(message.slot);
     };
     expect(write('/a', 1_000)).toBe(true);
-    expect([Math.max(...votes), replica.paxos.watermark?.slot]).toEqual([storedSlot, storedSlot]);
+    expect([Math.max(...votes), replica.paxos.status.watermark?.slot]).toEqual([
+      storedSlot,
+      storedSlot,
+    ]);
   });
 
   it('answers nothing that only one other server has', () => {
@@ -165,7 +170,7 @@ describe.each(['leader', 'follower'])('a %s with a stalled disk', (role) => {
       true,
       false,
     ]);
-    expect(replica.paxos.runsAhead).toBe(false);
+    expect(replica.paxos.status.runsAhead).toBe(false);
   });
 });
 

@@ -53,7 +53,7 @@ export class LeaderTracker {
 
   noteAcknowledgement(from: number): void {
     const { paxos, stats } = this.options;
-    if (paxos.role !== 'leader' || this.learners.has(from)) return;
+    if (paxos.status.role !== 'leader' || this.learners.has(from)) return;
     this.learners.add(from);
     stats.logSyncs++;
   }
@@ -64,12 +64,12 @@ export class LeaderTracker {
 
   get tracksSessions(): boolean {
     const { paxos, leadership } = this.options;
-    return paxos.isOpen && leadership.hasBegun;
+    return paxos.status.isOpen && leadership.hasBegun;
   }
 
   leadsUnder(ballot: Ballot): boolean {
     const { paxos } = this.options;
-    return paxos.role === 'leader' && sameBallot(paxos.ballot, ballot);
+    return paxos.status.role === 'leader' && sameBallot(paxos.status.ballot, ballot);
   }
 
   /** Sets a dynamic observer's leader. Requests in flight may be lost even if it is unchanged. */
@@ -85,7 +85,7 @@ export class LeaderTracker {
   /** A new leader, or the same one under a new ballot, has none of the requests sent earlier. */
   noteLeader(): void {
     const { paxos, forwarder, stats, clock, serverId, readIndexes, liveness } = this.options;
-    const { leaderId, ballot } = paxos;
+    const { leaderId, ballot } = paxos.status;
     if (leaderId !== forwarder.leaderId || !sameBallot(ballot, forwarder.leaderBallot)) {
       stats.noteLeader(leaderId, clock.monotonicMs(), leaderId === serverId);
       schedulerOf(clock).noteChange();
@@ -98,7 +98,7 @@ export class LeaderTracker {
       this.resendPending();
       clock.afterTurn(() => liveness.heartbeat());
     }
-    const isOpen = paxos.isOpen;
+    const isOpen = paxos.status.isOpen;
     if (isOpen && !this.wasOpen) this.startLeading();
     // A stop-sign closes the ballot for proposals, not the leadership.
     this.wasOpen = isOpen || (this.wasOpen && leaderId === serverId);
@@ -117,7 +117,7 @@ export class LeaderTracker {
     outbox.rewind();
     readIndexes.askAgain();
     digests.leaderIs(leaderId, leaderBallot);
-    liveness.setStandalone(paxos.isAlone);
+    liveness.setStandalone(paxos.status.isAlone);
     this.resendReports();
     turn.wake();
   }

@@ -26,31 +26,33 @@ class Bench {
   readonly told: string[] = [];
   readonly paxos = {
     probes: 0,
-    confirmedProbe: 0,
-    decidedSlot: 5,
-    lastSlot: 0,
-    readIndex: 5,
-    isAlone: false,
     confirm: () => 0,
-    ballot: { round: 1, replica: SELF },
-    decidesWith: () => true,
-    endorsedRequest: 0,
-    configuration: {
-      id: 1,
-      quorums: {
-        voters: [1, 2, 3].map((id) => ({ id, weight: 1, group: 0 })),
-        electionSize: 0,
-        writeSize: 0,
-        hierarchical: false,
+    status: {
+      confirmedProbe: 0,
+      decidedSlot: 5,
+      lastSlot: 0,
+      readIndex: 5,
+      isAlone: false,
+      ballot: { round: 1, replica: SELF },
+      decidesWith: () => true,
+      endorsedRequest: 0,
+      configuration: {
+        id: 1,
+        quorums: {
+          voters: [1, 2, 3].map((id) => ({ id, weight: 1, group: 0 })),
+          electionSize: 0,
+          writeSize: 0,
+          hierarchical: false,
+        },
+        observers: [],
       },
-      observers: [],
     },
   };
   readonly leadership: LeaderDuties;
 
   constructor(isAlone = false, levelSupported = 1, isReachable = !isAlone) {
     this.state = new State({ seed: [1, 2], levelSupported });
-    this.paxos.isAlone = isAlone;
+    this.paxos.status.isAlone = isAlone;
     this.paxos.confirm = () => ++this.paxos.probes;
     this.leadership = new LeaderDuties({
       state: this.state,
@@ -99,7 +101,7 @@ class Bench {
 
   /** A quorum has answered everything it was asked. */
   confirm(): string[] {
-    this.paxos.confirmedProbe = this.paxos.probes;
+    this.paxos.status.confirmedProbe = this.paxos.probes;
     this.leadership.answerConfirmed({
       onReportConfirmed: (number) => this.told.push(`own report ${number}`),
       onReadIndex: (number, slot) => this.told.push(`own index ${number} ${slot}`),
@@ -185,7 +187,7 @@ describe('a new leader', () => {
 
   it('uses the ages decided before it was elected, not those of its stale state', () => {
     const bench = new Bench();
-    bench.paxos.decidedSlot = 1;
+    bench.paxos.status.decidedSlot = 1;
     bench.session(1, 3);
     expect(bench.leadership.hasBegun).toBe(false);
     bench.leadership.begin();
@@ -267,9 +269,9 @@ describe('a log that does not advance', () => {
     const bench = new Bench(true);
     bench.session(1);
     bench.lead();
-    bench.paxos.lastSlot = bench.state.slot + 1;
+    bench.paxos.status.lastSlot = bench.state.slot + 1;
     expect(bench.pass(10 * TIMEOUT_MS)).toEqual([]);
-    bench.paxos.lastSlot = 0;
+    bench.paxos.status.lastSlot = 0;
     expect(bench.pass(TIMEOUT_MS)).toEqual(['expire 1 at 43500']);
   });
 });
@@ -494,7 +496,7 @@ describe('an answer from the leader', () => {
   it('waits for a quorum that was probed after the request arrived', () => {
     const bench = new Bench();
     bench.leadership.onReadIndexRequest(2, 11);
-    bench.paxos.confirmedProbe = bench.paxos.probes - 1;
+    bench.paxos.status.confirmedProbe = bench.paxos.probes - 1;
     bench.paxos.probes--;
     expect(bench.confirm()).toEqual([]);
     bench.paxos.probes++;
@@ -503,7 +505,7 @@ describe('an answer from the leader', () => {
 
   it('needs no probe only if a peer that completes a write quorum endorses the request', () => {
     const bench = new Bench();
-    bench.paxos.decidesWith = (peer?: number) => peer === 2;
+    bench.paxos.status.decidesWith = (peer?: number) => peer === 2;
     bench.leadership.onReadIndexRequest(3, 10, true);
     bench.leadership.onReadIndexRequest(2, 11, false);
     bench.leadership.onReadIndexRequest(2, 12, true);
@@ -514,7 +516,7 @@ describe('an answer from the leader', () => {
   it('is the read index at the time when each request arrived', () => {
     const bench = new Bench();
     bench.leadership.onReadIndexRequest(2, 11);
-    bench.paxos.readIndex = 6;
+    bench.paxos.status.readIndex = 6;
     bench.leadership.onReadIndexRequest(SELF, 3);
     expect(bench.confirm()).toEqual(['index 2 11 5', 'own index 3 6']);
     expect(bench.confirm()).toEqual([]);

@@ -3,7 +3,6 @@ import { each, SlicedWorkQueue, slicesOf } from '../io/slices.ts';
 import { EXPIRY_SLACK, type SessionExpiryQueue, type Timer } from '../liveness/expiry.ts';
 import type { SessionReport } from '../liveness/messages.ts';
 import { type AgeChange, SessionTracker } from '../liveness/session-tracker.ts';
-import type { Paxos } from '../paxos/paxos.ts';
 import { Op } from '../protocol/constants.ts';
 import { CommandKind } from '../state/command.ts';
 import type { ApplyOutcome } from '../state/outcome.ts';
@@ -23,9 +22,6 @@ interface Question {
   readonly number: number;
   readonly slot: number;
 }
-
-/** The part of `Paxos` that `LeaderDuties` uses. */
-export type Leading = Confirming & Pick<Paxos, 'lastSlot' | 'readIndex' | 'isAlone'>;
 
 /** Receives the answers to this replica's own requests. */
 export interface OwnAnswers extends OwnConfirmations {
@@ -47,7 +43,7 @@ const PENDING_BYTES_MAX = 262_144;
 export class LeaderDuties {
   private readonly tracker: SessionTracker;
   private readonly state: State;
-  private readonly paxos: Leading;
+  private readonly paxos: Confirming;
   private readonly proposals: ProposalQueue;
   private readonly clock: Clock;
   private readonly peers: PeerPort;
@@ -73,7 +69,7 @@ export class LeaderDuties {
 
   constructor(options: {
     state: State;
-    paxos: Leading;
+    paxos: Confirming;
     proposals: ProposalQueue;
     clock: Clock;
     peers: PeerPort;
@@ -107,7 +103,7 @@ export class LeaderDuties {
 
   /** This replica begins to lead. */
   begin(): void {
-    this.startsAt = this.paxos.decidedSlot;
+    this.startsAt = this.paxos.status.decidedSlot;
     for (const { peer, number } of this.earlyIndexRequests.splice(0))
       this.onReadIndexRequest(peer, number);
   }
@@ -127,7 +123,7 @@ export class LeaderDuties {
   startSessionTimers(): SessionExpiryQueue {
     this.hasBegun = this.startsAt !== null;
     this.startsAt = null;
-    const ensemble = { hasPeers: this.peers !== NO_PEERS, logsAges: !this.paxos.isAlone };
+    const ensemble = { hasPeers: this.peers !== NO_PEERS, logsAges: !this.paxos.status.isAlone };
     this.tracker.start(this.clock.monotonicMs(), ensemble);
     return this.expiry;
   }
@@ -182,7 +178,7 @@ export class LeaderDuties {
    * longest grant. A leader that is alone sends no reports, and sees its own sessions' activity.
    */
   allowForAttachment(outcome: ApplyOutcome, isLocal: boolean, nowMs: number): void {
-    if (this.peers === NO_PEERS || (isLocal && this.paxos.isAlone)) return;
+    if (this.peers === NO_PEERS || (isLocal && this.paxos.status.isAlone)) return;
     const { sessionHigh: high, sessionLow: low, generation, timeoutMs } = outcome;
     const grant = { generation, serial: 0, windowMs: timeoutMs * EXPIRY_SLACK };
     this.expiry.touch({ high, low, grant }, nowMs);
@@ -198,8 +194,9 @@ export class LeaderDuties {
    * write quorum, no other leader can have decided anything by then, and no heartbeat is needed.
    */
   onReadIndexRequest(peer: number, number: number, isEndorsed = false): void {
-    const slot = this.paxos.readIndex;
-    if (isEndorsed && this.paxos.decidesWith(peer)) this.peers.sendReadIndex(peer, number, slot);
+    const slot = this.paxos.status.readIndex;
+    if (isEndorsed && this.paxos.status.decidesWith(peer))
+      this.peers.sendReadIndex(peer, number, slot);
     else this.questions.push({ probe: this.paxos.confirm(), peer, number, slot });
   }
 
@@ -211,7 +208,7 @@ export class LeaderDuties {
   /** Answers the reports and read index requests that a quorum has confirmed. */
   answerConfirmed(own: OwnAnswers): void {
     const { reports, questions, peers, serverId } = this;
-    const { confirmedProbe } = this.paxos;
+    const { confirmedProbe } = this.paxos.status;
     reports.answer(this.tracker.passedMark, own);
     for (let first = questions[0]; first !== undefined; first = questions[0]) {
       if (first.probe > confirmedProbe) break;
@@ -236,7 +233,7 @@ export class LeaderDuties {
    * sessions expire at once, it is called in later turns too.
    */
   sweep(stalledMs = 0, onEnding: (high: number, low: number) => void = () => {}): void {
-    const { decidedSlot, lastSlot } = this.paxos;
+    const { decidedSlot, lastSlot } = this.paxos.status;
     const awaitedSlot = lastSlot > this.state.slot ? this.state.slot + 1 : 0;
     const { silent, ages } = this.tracker.sweep(this.clock.monotonicMs(), stalledMs, awaitedSlot);
     const isStuck =
@@ -294,7 +291,7 @@ export class LeaderDuties {
     const { state, peers, serverId, proposals, levelMax } = this;
     if (levelMax <= state.level) return;
     const levels = new Map(peers.levels).set(serverId, peers.ownLevel ?? levelMax);
-    const { voters } = this.paxos.configuration.quorums;
+    const { voters } = this.paxos.status.configuration.quorums;
     const level = Math.min(...levels.values());
     if (level <= state.level || voters.some(({ id }) => !levels.has(id) && !absent.includes(id)))
       return;

@@ -51,13 +51,13 @@ export class PeerInbox {
   /** `buffer` is the pooled memory that the message refers to. */
   onMessage(from: number, message: Message, buffer?: Writer): void {
     const { paxos, state, turn, received, leader, timer } = this.options;
-    if (!isFromVoter(message, paxos, state)) return;
-    const { lastSlot } = paxos;
+    if (!isFromVoter(message, paxos.status, state)) return;
+    const { lastSlot } = paxos.status;
     timer.beforeMessage(message.type === 'heartbeat');
     paxos.receive(from, message);
     if (message.type === 'accepted') leader.noteAcknowledgement(from);
     if (message.type === 'prepare') received.forget();
-    if (message.type === 'accept' && buffer !== undefined && paxos.lastSlot > lastSlot) {
+    if (message.type === 'accept' && buffer !== undefined && paxos.status.lastSlot > lastSlot) {
       received.hold(message.entries, buffer);
     }
     turn.wake();
@@ -108,7 +108,7 @@ export class PeerInbox {
 
   onEndorsementRequest(from: number, ballot: Ballot, request: number): void {
     const { paxos, peers } = this.options;
-    if (paxos.endorses(ballot)) peers.endorse?.(from, ballot, request);
+    if (paxos.status.endorses(ballot)) peers.endorse?.(from, ballot, request);
   }
 
   onEndorsement(from: number, ballot: Ballot, request: number): void {
@@ -120,7 +120,7 @@ export class PeerInbox {
   onReadIndexRequest(from: number, ballot: Ballot, number: number, isEndorsed = false): void {
     const { leader, paxos, leadership, turn } = this.options;
     if (!leader.leadsUnder(ballot)) return;
-    if (paxos.isOpen) leadership.onReadIndexRequest(from, number, isEndorsed);
+    if (paxos.status.isOpen) leadership.onReadIndexRequest(from, number, isEndorsed);
     else if (!leader.wasOpen) leadership.earlyIndexRequests.push({ peer: from, number });
     turn.wake();
   }

@@ -20,7 +20,7 @@ export interface PeerPort {
   forward(to: number, ballot: Ballot, chunk: Chunk): void;
   /** Relays a chunk from an observer connected to this replica. The callee may keep the bytes. */
   relay(to: number, ballot: Ballot, origin: number, number: number, bytes: Uint8Array): void;
-  /** This and the next three may overtake other messages. `isEndorsed`: see `Paxos.endorses`. */
+  /** This and the next three may overtake other messages. `isEndorsed`: see `PaxosStatus.endorses`. */
   report(to: number, ballot: Ballot, report: SessionReport, isEndorsed?: boolean): void;
   confirmReport(to: number, confirmation: Confirmation): void;
   /** Absent, or dropped for a peer, if it could not overtake a heartbeat. */

@@ -2,9 +2,9 @@ import { Reader } from '../base/reader.ts';
 import { Writer } from '../base/writer.ts';
 import { beginStopSign, type Configuration } from '../paxos/configuration.ts';
 import { EntryKind } from '../paxos/entry.ts';
-import type { Paxos } from '../paxos/paxos.ts';
 import type { FollowerProgress } from '../paxos/progress.ts';
 import { Quorums } from '../paxos/quorum.ts';
+import type { PaxosStatus } from '../paxos/status.ts';
 import { Err } from '../protocol/constants.ts';
 import { COMMAND_HEADER_BYTES, CommandHeader, CommandKind } from '../state/command.ts';
 import { Level } from '../state/ensemble.ts';
@@ -25,7 +25,7 @@ import {
 import type { State } from '../state/state.ts';
 
 /** The part of `Paxos` that reconfiguration uses. */
-export type Reconfigured = Pick<Paxos, 'configuration' | 'isSilent' | 'progress'>;
+export type Reconfigured = Pick<PaxosStatus, 'configuration' | 'isSilent' | 'progress'>;
 
 /** The log entry for a client's reconfig, which is never batched with other commands. */
 export interface Proposal {

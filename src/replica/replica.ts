@@ -117,7 +117,7 @@ export class Replica {
       serverId,
       isDynamic: options.isDynamic ?? false,
       state,
-      paxos,
+      paxos: paxos.status,
       peers,
       onFatal,
       onDispute: options.onDispute ?? (() => {}),
@@ -298,7 +298,7 @@ export class Replica {
         this.readIndexes.applied(entry.slot);
         this.liveness.lagLimit.applied(entry.slot);
         this.proposer.release(entry.slot);
-        this.received.release(Math.min(entry.slot, this.paxos.releasedSlot));
+        this.received.release(Math.min(entry.slot, this.paxos.status.releasedSlot));
       },
       onIdle: () => this.applied(),
       onTooOld: this.options.onFatal,
@@ -340,7 +340,7 @@ export class Replica {
 
   /** True while this replica leads and its commands may be decided. */
   get isLeading(): boolean {
-    return this.paxos.isOpen;
+    return this.paxos.status.isOpen;
   }
 
   /** The approximate monotonic time at which the outcome being delivered was applied. */
@@ -350,7 +350,10 @@ export class Replica {
 
   /** True while this replica knows of a leader. */
   get hasLeader(): boolean {
-    return this.paxos.leaderId !== null && (this.paxos.role !== 'leader' || this.leader.wasOpen);
+    return (
+      this.paxos.status.leaderId !== null &&
+      (this.paxos.status.role !== 'leader' || this.leader.wasOpen)
+    );
   }
 
   /** True while this replica lags so far that its sessions have to wait. */
@@ -425,8 +428,13 @@ export class Replica {
   /** True if a read should wait for writes in flight; `onBarrier(id)` then ends the wait. */
   delayRead(client: AttachedClient, id: number, nowMs: number): boolean {
     const { paxos, state } = this;
-    if (paxos.isAlone || paxos.lastSlot <= state.slot || paxos.leaderId === null) return false;
-    const slot = this.forecast.slotToAwait(paxos.decidedSlot, paxos.lastSlot, nowMs);
+    if (
+      paxos.status.isAlone ||
+      paxos.status.lastSlot <= state.slot ||
+      paxos.status.leaderId === null
+    )
+      return false;
+    const slot = this.forecast.slotToAwait(paxos.status.decidedSlot, paxos.status.lastSlot, nowMs);
     return slot > state.slot && this.readDelay.begin(client, id, slot, nowMs);
   }
 
@@ -475,8 +483,12 @@ export class Replica {
   proposeMembership(next: Membership): boolean {
     const { paxos, state, clock } = this;
     if (!this.leader.tracksSessions || this.digests.isDisputed) return false;
-    if (state.level < Level.reconciler || next.number !== paxos.configuration.id + 1) return false;
-    paxos.propose(EntryKind.configuration, stopSignFor(paxos.configuration, next, clock.wallMs()));
+    if (state.level < Level.reconciler || next.number !== paxos.status.configuration.id + 1)
+      return false;
+    paxos.propose(
+      EntryKind.configuration,
+      stopSignFor(paxos.status.configuration, next, clock.wallMs()),
+    );
     this.turn.wake();
     return true;
   }
@@ -484,7 +496,8 @@ export class Replica {
   /** An election is in progress, or something waits that `tick` times. */
   private get needsTicks(): boolean {
     const { paxos, proposals } = this;
-    if (paxos.lastSlot > this.state.slot || !this.hasLeader || !this.writes.isIdle) return true;
+    if (paxos.status.lastSlot > this.state.slot || !this.hasLeader || !this.writes.isIdle)
+      return true;
     return proposals.pendingBytes > 0 || this.relay.hasReports;
   }
 
@@ -595,7 +608,11 @@ export class Replica {
       const tookMs = nowMs - append.startedMs;
       this.groupCommit.noteAppend(tookMs, nowMs);
       this.stats.noteAppend(tookMs, append.bytes, this.options.slowAppends);
-      this.forecast.noteDurable(this.paxos.durableSlot, this.paxos.decidedSlot, nowMs);
+      this.forecast.noteDurable(
+        this.paxos.status.durableSlot,
+        this.paxos.status.decidedSlot,
+        nowMs,
+      );
     }
     this.runAhead.update();
     this.advance();

@@ -105,7 +105,7 @@ export function waitsForReads(caller: Caller, opcode: number): boolean {
  */
 function mayOutgrowLimits({ pending, context }: Caller): boolean {
   const { unknownValues } = pending;
-  if (unknownValues === 0 || context.replica.paxos.isAlone) return false;
+  if (unknownValues === 0 || context.replica.paxos.status.isAlone) return false;
   if (unknownValues >= REQUESTS_DEFERRED_MAX) return true;
   // With a raised `jute.maxbuffer`, the rules below would allow no pipeline of reads and writes.
   if (pending.barriers === 0) return false;

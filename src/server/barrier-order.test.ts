@@ -26,7 +26,7 @@ function serverWithBarriers(data = 'old') {
   server.exchange(other, request(1, Op.create, createBody('/a', data)));
   const { readIndexes } = server.replica;
   // Set only now, because a standalone server becomes leader without an election.
-  Object.defineProperty(server.replica.paxos, 'isAlone', { value: false });
+  Object.defineProperty(server.replica.paxos.status, 'isAlone', { value: false });
   readIndexes.takeIndexRequest = () => null;
   const answerOldest = (): void => {
     const { client, id } = readIndexes.gathering.shift();

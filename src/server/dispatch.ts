@@ -127,7 +127,7 @@ function delaysRead(caller: Caller): boolean {
 /** True if everything that was decided before the request arrived must be applied first. */
 function needsBarrier({ context, readOnlySession }: Caller, { kind }: OpcodeEntry): boolean {
   const waits = kind === 'sync' || (kind === 'read' && context.limits.linearizableReads);
-  return waits && readOnlySession === null && !context.replica.paxos.isAlone;
+  return waits && readOnlySession === null && !context.replica.paxos.status.isAlone;
 }
 
 /** A read-only session is not in the log, so closing it succeeds without a leader. */

@@ -181,7 +181,7 @@ export class ConnectHandshake {
     // either expires the session, or brings this server up to date before it answers.
     const isAhead = lastZxidSeen > state.zxid && (isNew || !mayBeRestored(state.zxid));
     // A member will catch up soon, but a standalone server never will.
-    if (isAhead && replica.paxos.isAlone) {
+    if (isAhead && replica.paxos.status.isAlone) {
       const seen = { clientZxid: lastZxidSeen, zxid: state.zxid };
       caller.context.rejectionLog.log(AHEAD, caller.remoteAddress, seen);
     }

@@ -69,7 +69,7 @@ describe('a ping that follows a write', () => {
 it('a ping overtakes a sync that has long been waiting for the leader', () => {
   const server = new TestServer();
   const peer = server.client(TIMEOUT_MS);
-  Object.defineProperty(server.replica.paxos, 'isAlone', { value: false });
+  Object.defineProperty(server.replica.paxos.status, 'isAlone', { value: false });
   server.replica.readIndexes.takeIndexRequest = () => null;
   expect(server.exchange(peer, request(1, Op.sync, pathBody('/')), PING)).toEqual([]);
   server.clock.advance(TIMEOUT_MS / 3);

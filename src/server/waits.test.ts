@@ -108,7 +108,7 @@ const CAUSES: Record<ConnectionWait, () => Shared> = {
     const server = new Shared({});
     server.apply({}, { '/n': { access: {} } });
     const peer = server.use(A);
-    Object.defineProperty(server.replica.paxos, 'isAlone', { value: false });
+    Object.defineProperty(server.replica.paxos.status, 'isAlone', { value: false });
     peer.send(set('/n', 'x'.repeat(5_000)));
     return server;
   },

@@ -72,9 +72,9 @@ it.each([
   server.log.automatic = false;
   for (const peer of peers) peer.send(WRITE);
   server.clock.runTurn();
-  const { lastSlot } = server.replica.paxos;
+  const { lastSlot } = server.replica.paxos.status;
   const laterMs = server.clock.monotonicMs() + turnMs;
   vi.spyOn(server.clock, 'monotonicMs').mockReturnValue(laterMs);
   server.clock.runTurn();
-  expect(server.replica.paxos.lastSlot - lastSlot).toBe(count);
+  expect(server.replica.paxos.status.lastSlot - lastSlot).toBe(count);
 });

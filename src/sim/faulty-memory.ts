@@ -14,7 +14,7 @@ export function corruptNextProposal(server: SimServer, prng: Prng): void {
   paxos.propose = (kind, body) => {
     const slot = propose(kind, body);
     // No peer verifies an entry that the leader decides by itself.
-    const decidesAlone = quorumsOf(paxos.configuration).isWriteQuorum(new Set([server.id]));
+    const decidesAlone = quorumsOf(paxos.status.configuration).isWriteQuorum(new Set([server.id]));
     if (kind === EntryKind.configuration || decidesAlone) return slot;
     const at = prng.below(body.length);
     body[at] = (body[at] as number) ^ (1 << prng.below(8));

@@ -207,7 +207,7 @@ export class EnsembleActivity {
   /** Null unless the session certainly stays: a silent leader may have acted. */
   private async askLeaderToEnd(id: SessionId): Promise<string | null> {
     const { rpc } = this.options;
-    const leader = this.context.replica.paxos.leaderId;
+    const leader = this.context.replica.paxos.status.leaderId;
     if (leader === null || rpc === null) return 'there is no leader; run "quoll status"';
     const address = rpc.askable?.addressOf(leader) ?? null;
     const answer = await rpc.ask(leader, address, { about: 'end', ...id });

@@ -34,11 +34,11 @@ function logInfoText({ clients }: ServerStatus, { replica, state }: Services): s
   const { paxos } = replica;
   return table([
     ['first_log_idx', clients?.controls.firstSlot() ?? 0],
-    ['last_log_idx', paxos.lastSlot],
-    ['last_log_term', paxos.accepted.round],
+    ['last_log_idx', paxos.status.lastSlot],
+    ['last_log_term', paxos.status.accepted.round],
     ['last_committed_log_idx', state.slot],
-    ['leader_committed_log_idx', paxos.decidedSlot],
-    ['target_committed_log_idx', paxos.decidedSlot],
+    ['leader_committed_log_idx', paxos.status.decidedSlot],
+    ['target_committed_log_idx', paxos.status.decidedSlot],
     ['last_snapshot_idx', clients?.controls.snapshotSlot() ?? 0],
   ]);
 }

@@ -10,7 +10,8 @@ export function serversOf({ status, config }: HttpHost): readonly NamedServer[] 
 
 export function leaderIdOf({ status, config }: HttpHost): number | null {
   if (status.ensemble === null) return null;
-  if (config.ensemble !== null) return status.clients?.context.replica.paxos.leaderId ?? null;
+  if (config.ensemble !== null)
+    return status.clients?.context.replica.paxos.status.leaderId ?? null;
   // A dynamic observer follows any voter, and learns the leader by gossip.
   return serverOfTag(status.gossip?.members().find(({ isLeader }) => isLeader)?.meta?.serverId);
 }

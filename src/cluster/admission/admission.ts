@@ -99,7 +99,7 @@ export class PeerAdmission implements AdmissionGate {
 
   start(replica: Replica, forceSync: boolean): void {
     const { peerNotes, logger, startState } = this.options;
-    startState.begin(replica.paxos.extent);
+    startState.begin(replica.paxos.status.extent);
     const rollbacks = new RollbackDetector({ paxos: replica.paxos, peerNotes, logger, forceSync });
     this.running = { replica, rollbacks };
   }
@@ -130,7 +130,7 @@ export class PeerAdmission implements AdmissionGate {
   }
 
   isExcluded(id: number): boolean {
-    const configuration = this.running?.replica.paxos.configuration;
+    const configuration = this.running?.replica.paxos.status.configuration;
     return configuration !== undefined && isVoterIn(configuration, id) && !this.counts(id);
   }
 
@@ -152,7 +152,7 @@ export class PeerAdmission implements AdmissionGate {
    * proves nothing: it may be one voter that was rolled back to before the ensemble grew.
    */
   get conflictingLeader(): number | null {
-    const own = this.running?.replica.paxos.configuration.id ?? Number.POSITIVE_INFINITY;
+    const own = this.running?.replica.paxos.status.configuration.id ?? Number.POSITIVE_INFINITY;
     const leads = ({ isConflicting, report }: Caller): boolean =>
       isConflicting &&
       report?.isLeading === true &&
@@ -247,7 +247,7 @@ export class PeerAdmission implements AdmissionGate {
     const welcome = connections.welcomeOf(id);
     const isNew = welcome !== null && !this.welcomes.has(welcome);
     if (isNew && this.duplicateIds.isVerified(id, welcome)) {
-      const had = this.options.startState.stateFor(id) ?? replica.paxos.extent;
+      const had = this.options.startState.stateFor(id) ?? replica.paxos.status.extent;
       this.checkClaim(id, welcome, this.running.rollbacks, had);
     }
     const caller = connections.callerOf(id);
@@ -274,9 +274,9 @@ export class PeerAdmission implements AdmissionGate {
       conflictsWithReceiver: isSame && peer.isConflicting,
       isLeading,
       // Otherwise the peer would take this server for repaired, and forget its claim.
-      isRolledBack: paxos.isRolledBack || this.isCheckingClaim,
+      isRolledBack: paxos.status.isRolledBack || this.isCheckingClaim,
       trustedMembership: this.options.addressBook.trustedMembership,
-      watermark: paxos.watermark,
+      watermark: paxos.status.watermark,
       candidacy: this.options.candidacy(),
       used: this.options.peerNotes.used,
     });
@@ -332,9 +332,9 @@ export class PeerAdmission implements AdmissionGate {
    * If all voters answer and none knows it, an election among all of them loses nothing.
    */
   private async withdrawFalseClaim(): Promise<void> {
-    if (!this.running?.replica.paxos.awaitsLaterConfiguration) return;
+    if (!this.running?.replica.paxos.status.awaitsLaterConfiguration) return;
     const { replica, rollbacks } = this.running;
-    const { id: own } = replica.paxos.configuration;
+    const { id: own } = replica.paxos.status.configuration;
     const { connections, conflictsAt, addressBook } = this.options;
     const agrees = async (id: number): Promise<boolean> => {
       const address = connections().welcomeOf(id)?.address;
@@ -381,7 +381,7 @@ export class PeerAdmission implements AdmissionGate {
     const isCounted = isFit && this.duplicateIds.isVerified(id, caller);
     if (isCounted === peer.isCounted) return false;
     peer.isCounted = isCounted;
-    replica.paxos.count(id, isCounted);
+    replica.paxos.setCounted(id, isCounted);
     // Messages that arrived before the verdict were ignored.
     if (isCounted && this.options.connections().welcomeOf(id) !== null)
       replica.inbox.onConnected(id);

@@ -6,7 +6,9 @@ const led = (round: number, first: number, last: number) => ({ round, replica: 1
 
 /** Its second leader began at slot 13, and only the hashes of that slot and the last are left. */
 const trimmed = {
-  paxos: { storedSlot: 130, hashAt: (slot: number) => (slot === 130 ? at(130, 1).hash : null) },
+  paxos: {
+    status: { storedSlot: 130, hashAt: (slot: number) => (slot === 130 ? at(130, 1).hash : null) },
+  },
   peerNotes: {
     ballots: [led(1, 1, 12), led(2, 13, 130)],
     openingUpTo: (slot: number) => (slot >= 13 ? at(13, 1) : null),

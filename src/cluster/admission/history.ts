@@ -2,12 +2,12 @@ import type { Anchor } from '../../base/anchor.ts';
 import { equalBytes } from '../../base/bytes.ts';
 import { rangesConflict } from '../../paxos/ballot-ranges.ts';
 import type { Entry } from '../../paxos/entry.ts';
-import type { Paxos } from '../../paxos/paxos.ts';
+import type { PaxosStatus } from '../../paxos/status.ts';
 import type { PeerHistory } from '../catch-up/incoming-transfer.ts';
 import type { PeerNotesStore } from './peer-notes-store.ts';
 
 export interface HistoryOptions {
-  readonly paxos: Pick<Paxos, 'storedSlot' | 'hashAt'>;
+  readonly paxos: { readonly status: Pick<PaxosStatus, 'storedSlot' | 'hashAt'> };
   readonly peerNotes: Pick<PeerNotesStore, 'openingUpTo' | 'ballots'>;
   readonly readLog: (fromSlot: number, maxBytes: number) => Promise<Entry[] | null>;
 }
@@ -17,8 +17,8 @@ export interface HistoryOptions {
  * of some leader, so the latest of those is as good as `slot` itself once the log is trimmed.
  */
 export function anchorUpTo({ paxos, peerNotes }: HistoryOptions, slot: number): Anchor | null {
-  const last = Math.min(slot, paxos.storedSlot);
-  const hash = paxos.hashAt(last);
+  const last = Math.min(slot, paxos.status.storedSlot);
+  const hash = paxos.status.hashAt(last);
   return hash === null ? peerNotes.openingUpTo(last) : { slot: last, hash };
 }
 
@@ -40,7 +40,7 @@ export async function contradicts(
 
 async function hashDiffers(history: HistoryOptions, theirs: Anchor): Promise<boolean | null> {
   const { slot } = theirs;
-  if (slot === 0 || slot > history.paxos.storedSlot) return null;
+  if (slot === 0 || slot > history.paxos.status.storedSlot) return null;
   const known = anchorUpTo(history, slot);
   const own = known?.slot === slot ? known : (await history.readLog(slot, 1))?.[0];
   return own === undefined ? null : !equalBytes(own.hash, 0, theirs.hash, 0, own.hash.length);

@@ -47,9 +47,9 @@ export class RollbackDetector {
     if (message === undefined || identity === null) return;
     const { paxos, peerNotes } = this.options;
     const { configurationId, ballot } = message;
-    const hash = paxos.hashAt(message.slot);
+    const hash = paxos.status.hashAt(message.slot);
     const isShared = hash !== null && equalBytes(hash, 0, message.hash, 0, hash.length);
-    const slot = isShared ? Math.min(message.slot, paxos.decidedSlot) : 0;
+    const slot = isShared ? Math.min(message.slot, paxos.status.decidedSlot) : 0;
     const watermark = { configurationId, accepted: ballot, slot, promised: ballot };
     peerNotes.raiseWatermark(id, { identity, watermark });
   }
@@ -70,7 +70,9 @@ export class RollbackDetector {
   rememberedOf(id: number, identity: Uint8Array): Remembered | null {
     const { peerNotes, paxos } = this.options;
     const watermark = peerNotes.watermarkOf(id, identity);
-    return watermark === null ? null : { watermark, configurationId: paxos.configuration.id };
+    return watermark === null
+      ? null
+      : { watermark, configurationId: paxos.status.configuration.id };
   }
 
   /** True if the peer remembers more of this server than it `had`. */
@@ -82,7 +84,7 @@ export class RollbackDetector {
   believe(peer: number, { watermark, configurationId }: Remembered, had: Watermark): void {
     const { paxos, logger } = this.options;
     const fields = { peer, remembered: watermark, here: had };
-    const wasKnown = paxos.isRolledBack;
+    const wasKnown = paxos.status.isRolledBack;
     const remembered = this.comparable(watermark);
     if (paxos.recall(remembered, configurationId, had) && !wasKnown)
       logger.error(fields, ROLLED_BACK_MESSAGE);

@@ -1,5 +1,5 @@
-import type { Paxos } from '../../paxos/paxos.ts';
 import { type QuorumSpec, Quorums } from '../../paxos/quorum.ts';
+import type { PaxosStatus } from '../../paxos/status.ts';
 import type { Candidacy } from './candidacy.ts';
 
 /** What a member knows of a voter's disk space. It knows nothing of a disconnected voter's. */
@@ -20,7 +20,7 @@ export function isQuorumFull(quorums: QuorumSpec, spaceOf: (serverId: number) =>
  * Replicas fill their disks together, and each leader change takes space from every reserve.
  */
 export function successorWithSpace(
-  paxos: Pick<Paxos, 'successors' | 'canElectSuccessor'>,
+  paxos: Pick<PaxosStatus, 'successors' | 'canElectSuccessor'>,
   candidacyOf: (serverId: number) => Candidacy,
   canPromise: boolean,
 ): number | null {

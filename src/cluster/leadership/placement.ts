@@ -15,7 +15,7 @@ const MEMORY_MS = 1_800_000;
 export interface LeaderPlacementOptions {
   readonly serverId: number;
   readonly replica: {
-    readonly paxos: Pick<Paxos, 'leaderId' | 'successors' | 'ranks' | 'canElectSuccessor'>;
+    readonly paxos: Pick<Paxos, 'status' | 'ranks'>;
     readonly isLeading: boolean;
     handOver(to: number): boolean;
   };
@@ -54,12 +54,12 @@ export class LeaderPlacement {
     const { replica, candidacyOf, serverId } = this.options;
     this.nowMs += periods * PLACEMENT_CHECK_MS;
     this.hasPreferredVoter = false;
-    this.noteLeader(replica.paxos.leaderId);
+    this.noteLeader(replica.paxos.status.leaderId);
     const before = this.healthySinceMs;
     this.healthySinceMs = new Map();
     if (!replica.isLeading) return;
     const own = candidacyOf(serverId);
-    for (const { id, keepsUp } of replica.paxos.successors) {
+    for (const { id, keepsUp } of replica.paxos.status.successors) {
       const { priority, isHealthy } = candidacyOf(id);
       this.hasPreferredVoter ||= priority > own.priority;
       // A shutdown and a disk fault choose their successor by these ranks too.
@@ -80,11 +80,11 @@ export class LeaderPlacement {
     const { replica, candidacyOf, logger } = this.options;
     const baseMs = own.priority === 0 ? SHORT_PROBATION_MS : PROBATION_MS;
     // The best successor comes first. Waiting for one that is almost due saves a transfer.
-    const to = replica.paxos.successors.find(
+    const to = replica.paxos.status.successors.find(
       ({ id }) => candidacyOf(id).priority > own.priority && this.leftMs(id, baseMs) <= baseMs / 5,
     )?.id;
     if (to === undefined || this.leftMs(to, baseMs) > 0) return;
-    if (!replica.paxos.canElectSuccessor(own.isHealthy)) return;
+    if (!replica.paxos.status.canElectSuccessor(own.isHealthy)) return;
     if (!replica.handOver(to)) return;
     if (to === this.asked) this.noteFailure(to);
     this.asked = to;

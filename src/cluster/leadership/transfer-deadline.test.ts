@@ -14,7 +14,7 @@ it.each([
     clock.advance(askMs);
     return { kind: 'reply', reply: null };
   });
-  const replica = { hasLeader: true, paxos: { leaderId: 2 } };
+  const replica = { hasLeader: true, paxos: { status: { leaderId: 2 } } };
   const options = { self: { serverId: 1 }, clock, replica, addressOf: () => ({}) };
   const ended = new LeaderTransfer(options as never).run(3).then(() => clock.monotonicMs());
   while (clock.monotonicMs() < 10_000) {

@@ -76,7 +76,7 @@ export class LeaderTransfer {
   /** Makes `to` the leader, or the best other voter. A string says why that has failed. */
   async run(to: number | null): Promise<Transferred | string> {
     const { replica, self, clock } = this.options;
-    const from = replica.paxos.leaderId;
+    const from = replica.paxos.status.leaderId;
     if (from === null) return 'there is no leader; run "quoll status"';
     if (from === to) return this.result(from, from);
     const answerByMs = clock.monotonicMs() + OPERATOR_ANSWER_MS_MAX;
@@ -85,7 +85,7 @@ export class LeaderTransfer {
     if (refusal !== null) return refusal;
     const deadlineMs = Math.min(clock.monotonicMs() + ELECTION_MS_MAX, answerByMs);
     while (clock.monotonicMs() < deadlineMs) {
-      const leader = replica.hasLeader ? replica.paxos.leaderId : null;
+      const leader = replica.hasLeader ? replica.paxos.status.leaderId : null;
       if (leader !== null && leader !== from) {
         if (leader === (to ?? leader)) return this.result(from, leader);
         return `server ${leader} was elected instead of server ${to}`;
@@ -98,7 +98,7 @@ export class LeaderTransfer {
   private result(from: number, leader: number): Transferred {
     const { replica, candidacyOf } = this.options;
     let preferred = leader;
-    for (const { id } of replica.paxos.configuration.quorums.voters) {
+    for (const { id } of replica.paxos.status.configuration.quorums.voters) {
       const { priority, isHealthy } = candidacyOf(id);
       if (isHealthy && priority > candidacyOf(preferred).priority) preferred = id;
     }
@@ -110,11 +110,11 @@ export class LeaderTransfer {
     const { replica, self, candidacyOf, logger } = this.options;
     const { paxos } = replica;
     if (!replica.isLeading) return 'the leader is changing; run the command again';
-    const target = to ?? paxos.successors.find(({ id }) => this.objection(id) === null)?.id;
+    const target = to ?? paxos.status.successors.find(({ id }) => this.objection(id) === null)?.id;
     if (target === undefined) return 'no other voter is healthy and has a priority above 0';
     const objection = this.objection(target);
     if (objection !== null) return `server ${target} ${objection}`;
-    if (!paxos.canElectSuccessor(candidacyOf(self.serverId).isHealthy))
+    if (!paxos.status.canElectSuccessor(candidacyOf(self.serverId).isHealthy))
       return 'too few voters are healthy to elect another leader';
     replica.handOver(target);
     logger.info({ to: target, via }, 'transferring leadership at the request of an operator');
@@ -123,12 +123,12 @@ export class LeaderTransfer {
 
   private objection(id: number): string | null {
     const { paxos } = this.options.replica;
-    if (!isVoterIn(paxos.configuration, id)) return 'is not a voter';
-    const successor = paxos.successors.find((one) => one.id === id);
+    if (!isVoterIn(paxos.status.configuration, id)) return 'is not a voter';
+    const successor = paxos.status.successors.find((one) => one.id === id);
     if (successor === undefined) return 'does not follow the leader';
     const { priority, isHealthy } = this.options.candidacyOf(id);
     if (priority === 0) {
-      const isDefault = defaultPriority(paxos.configuration.quorums, id) === 0;
+      const isDefault = defaultPriority(paxos.status.configuration.quorums, id) === 0;
       return `has quoll.leaderPriority=0${isDefault ? ', the default for a voter of weight 0' : ''}`;
     }
     if (!successor.keepsUp) return 'lags behind the leader';

@@ -156,7 +156,7 @@ export class ObserverMaster {
     const { diskStallMs, leaderUnreachableMs } = this.options.io.timeouts.configured;
     if (heldUpMs > diskStallMs) return DISK_HUNG;
     const isUnreachable = this.unreachedChecks * CHECK_EVERY_MS >= leaderUnreachableMs;
-    if (isUnreachable || paxos.isOverdue || areWritesBlocked) return UNREACHED;
+    if (isUnreachable || paxos.status.isOverdue || areWritesBlocked) return UNREACHED;
     return isLagging || this.options.isCatchingUp() ? LAGGING : null;
   }
 }

@@ -45,7 +45,7 @@ export class TestVoter {
     readonly own: StateDigest[];
     readonly listeners: Set<(digest: StateDigest) => void>;
   } = { own: [], listeners: new Set() };
-  readonly paxos: { isOverdue: boolean } = { isOverdue: false };
+  readonly paxos = { status: { isOverdue: false } };
   /** How long it takes to answer a read index request. */
   leaderAwayMs = 0;
   connections = 0;
@@ -108,10 +108,7 @@ export class TestObserver {
   readonly upstream: Upstream;
   readonly told: string[] = [];
   readonly fetched: number[] = [];
-  readonly paxos: { decidedSlot: number; learnFrom: Anchor } = {
-    decidedSlot: 0,
-    learnFrom: { slot: 0, hash: new Uint8Array(32) },
-  };
+  readonly paxos = { status: { decidedSlot: 0, learnFrom: { slot: 0, hash: new Uint8Array(32) } } };
   readonly digests: Pick<DigestCheck, 'onDigestMismatch' | 'onOtherLog'> = {
     onDigestMismatch: ({ slot }) => this.told.push(`wrong at ${slot}`),
     onOtherLog: (slot) => this.told.push(`alone with slot ${slot}`),
@@ -152,10 +149,13 @@ export class TestObserver {
   }
 
   learn(after: Anchor, entries: readonly Unchained[]): boolean {
-    const { slot, hash } = this.paxos.learnFrom;
+    const { slot, hash } = this.paxos.status.learnFrom;
     if (after.slot === slot && after.hash[0] !== hash[0]) return false;
-    if (after.slot > this.paxos.decidedSlot) return false;
-    this.paxos.decidedSlot = Math.max(this.paxos.decidedSlot, after.slot + entries.length);
+    if (after.slot > this.paxos.status.decidedSlot) return false;
+    this.paxos.status.decidedSlot = Math.max(
+      this.paxos.status.decidedSlot,
+      after.slot + entries.length,
+    );
     return true;
   }
 

@@ -43,7 +43,7 @@ describe('an observer', () => {
     const world = worldLedBy(1);
     const observer = world.observer(300);
     world.clock.advance(20_000);
-    observer.paxos.learnFrom.hash.fill(ownHash);
+    observer.paxos.status.learnFrom.hash.fill(ownHash);
     observer.learn = () => false;
     world.voter(observer.voter).decide(1);
     world.clock.advance(100);
@@ -171,7 +171,7 @@ describe('an observer', () => {
     for (const voter of world.voters) voter.decide(1, 2);
     for (const voter of world.voters) voter.decide(3);
     world.clock.settle();
-    expect(observer.paxos.decidedSlot).toBe(3);
+    expect(observer.paxos.status.decidedSlot).toBe(3);
     expect(observer.fetched).toEqual([]);
   });
 
@@ -180,11 +180,11 @@ describe('an observer', () => {
     for (const voter of world.voters) voter.decide(1, 2, 3, 4);
     const observer = world.observer(300);
     expect(observer.fetched).toEqual([observer.voter]);
-    observer.paxos.decidedSlot = 4;
+    observer.paxos.status.decidedSlot = 4;
     world.clock.advance(1_000);
     for (const voter of world.voters) voter.decide(5);
     world.clock.settle();
-    expect(observer.paxos.decidedSlot).toBe(5);
+    expect(observer.paxos.status.decidedSlot).toBe(5);
   });
 
   it('that uses gossip is sent only the entries that its clients wait for', () => {
@@ -195,11 +195,11 @@ describe('an observer', () => {
     const voter = world.voter(observer.voter);
     voter.decide(1, 2);
     world.clock.advance(100);
-    expect(observer.paxos.decidedSlot).toBe(0);
+    expect(observer.paxos.status.decidedSlot).toBe(0);
     voter.relay.marked(300, 1, 2);
     voter.decide(3);
     world.clock.advance(20);
-    expect(observer.paxos.decidedSlot).toBe(2);
+    expect(observer.paxos.status.decidedSlot).toBe(2);
   });
 
   it('receives entries from its voter again when gossip is late', () => {
@@ -209,7 +209,7 @@ describe('an observer', () => {
     world.clock.advance(20_000);
     world.voter(observer.voter).decide(1, 2);
     world.clock.advance(3_000);
-    expect(observer.paxos.decidedSlot).toBe(2);
+    expect(observer.paxos.status.decidedSlot).toBe(2);
   });
 });
 
@@ -311,14 +311,14 @@ describe('the log of an observer', () => {
       observers.decided([others.includes(id) ? other : testEntry(2)]);
     }
     const observer = new TestObserver(world, 300);
-    observer.paxos.decidedSlot = 2;
-    observer.paxos.learnFrom = testEntry(2);
+    observer.paxos.status.decidedSlot = 2;
+    observer.paxos.status.learnFrom = testEntry(2);
     for (let i = 0; i < 3; i++) {
       world.clock.advance(1_000);
       world.voter(observer.voter).decide(3);
     }
     world.clock.settle();
-    return [observer.paxos.decidedSlot, observer.told.includes('alone with slot 2')];
+    return [observer.paxos.status.decidedSlot, observer.told.includes('alone with slot 2')];
   }
 
   it('has diverged if the voters were rolled back', () => {

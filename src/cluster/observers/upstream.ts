@@ -111,7 +111,7 @@ export class Upstream implements PeerPort, UpstreamListener {
       clock: options.clock,
       tree: options.tree,
       link: () => (this.logSource.isUsed ? this.current : null),
-      decidedSlot: () => this.replica?.paxos.decidedSlot ?? 0,
+      decidedSlot: () => this.replica?.paxos.status.decidedSlot ?? 0,
     });
   }
 
@@ -158,7 +158,7 @@ export class Upstream implements PeerPort, UpstreamListener {
     const { current, replica } = this;
     if (current === null || replica === null || this.logSource.isUsed) return;
     if (current.isFed || this.options.isFetching() || this.survey.holdsEntries) return;
-    current.follow(replica.paxos.decidedSlot);
+    current.follow(replica.paxos.status.decidedSlot);
   }
 
   takesCommands(): boolean {
@@ -286,7 +286,7 @@ export class Upstream implements PeerPort, UpstreamListener {
   refused(from: number, after: Anchor): void {
     const { replica } = this;
     if (replica === null) return;
-    const { learnFrom } = replica.paxos;
+    const { learnFrom } = replica.paxos.status;
     const isOther = this.divergenceCheck.compare(from, after, learnFrom, this.voterIds);
     if (isOther) replica.digests.onOtherLog(learnFrom.slot);
   }
@@ -301,7 +301,7 @@ export class Upstream implements PeerPort, UpstreamListener {
   }
 
   private takeProgress(replica: Replica, slot: number, isWaitedFor: boolean): void {
-    const { decidedSlot } = replica.paxos;
+    const { decidedSlot } = replica.paxos.status;
     this.logSource.heard(slot, decidedSlot);
     if (!isWaitedFor || !this.logSource.isUsed || slot <= decidedSlot) return;
     this.puller.want(slot);
@@ -313,11 +313,12 @@ export class Upstream implements PeerPort, UpstreamListener {
     const entries = takeEntries(payload);
     const fits = replica.learn(after, entries, hash);
     // Duplicates are harmless. After a gap, subscribe again.
-    if (!fits && after.slot + entries.length > replica.paxos.decidedSlot) {
+    if (!fits && after.slot + entries.length > replica.paxos.status.decidedSlot) {
       link.isFed = false;
       this.refused(link.member.serverId, after);
       // With the right anchor, they are corrupt in the voter's memory. A fetch reads a disk.
-      if (sameBytes(after.hash, replica.paxos.learnFrom.hash)) this.fetch(link.member.serverId);
+      if (sameBytes(after.hash, replica.paxos.status.learnFrom.hash))
+        this.fetch(link.member.serverId);
     }
     if (!replica.hasDiskBacklog) return;
     this.isPaused = true;
@@ -401,7 +402,7 @@ export class Upstream implements PeerPort, UpstreamListener {
 
   private chooseSource(link: UpstreamLink, replica: Replica): void {
     const { logSource } = this;
-    if (!logSource.changes(replica.paxos.decidedSlot, link.isFed)) return;
+    if (!logSource.changes(replica.paxos.status.decidedSlot, link.isFed)) return;
     const { logger } = this.options.io;
     if (logSource.isUsed) {
       logger.info({}, 'observer is receiving the log by gossip');

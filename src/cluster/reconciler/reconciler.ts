@@ -80,14 +80,14 @@ export class MembershipReconciler {
     const { membership } = state;
     const canPropose = replica.isLeading && hasDiskSpace();
     let step: ReconcilerStep = { kind: 'none' };
-    if (canPropose && membership?.number === paxos.configuration.id) {
+    if (canPropose && membership?.number === paxos.status.configuration.id) {
       step = this.reconcile(membership);
     } else {
       this.absentVoterProber.poll([]);
       this.absentSinceMs.clear();
       if (canPropose && membership === null) this.upgradeLog([]);
     }
-    this.recentSlot = paxos.decidedSlot;
+    this.recentSlot = paxos.status.decidedSlot;
     this.warnOfMismatch(step);
     if (step.kind === 'none' && this.absentSinceMs.size === 0) this.task.rest();
   }
@@ -147,7 +147,7 @@ export class MembershipReconciler {
   /** Repeated until it is applied, but not while the log makes no progress. */
   private upgradeLog(exempt: readonly number[]): void {
     const { replica } = this.options;
-    const isMoving = replica.paxos.decidedSlot > this.recentSlot;
+    const isMoving = replica.paxos.status.decidedSlot > this.recentSlot;
     if (isMoving || replica.waitingBytes === 0) replica.upgradeLog(exempt);
   }
 
@@ -155,10 +155,12 @@ export class MembershipReconciler {
     const { self, lines, connected, replica } = this.options;
     const { paxos } = replica;
     const slot = Math.max(this.recentSlot, 1);
-    const synced = [...paxos.progress]
-      .filter((one) => one.isSynced && !one.isCorrupt && one.match >= slot && !paxos.isSilent(one))
+    const synced = [...paxos.status.progress]
+      .filter(
+        (one) => one.isSynced && !one.isCorrupt && one.match >= slot && !paxos.status.isSilent(one),
+      )
       .map(({ id }) => id);
-    const own = { identity: self.identity, isSynced: paxos.storedSlot >= slot, lines };
+    const own = { identity: self.identity, isSynced: paxos.status.storedSlot >= slot, lines };
     const servers = new Map([[self.serverId, own]]);
     for (const [id, hello] of connected) {
       if (this.options.isExcluded(id)) continue;
@@ -189,7 +191,7 @@ export class MembershipReconciler {
     const { logger } = self.peerIo;
     if (step.kind === 'applyLines') {
       const voters = votersOf(step.next);
-      const before = replica.paxos.configuration.quorums.voters.map(({ id }) => id);
+      const before = replica.paxos.status.configuration.quorums.voters.map(({ id }) => id);
       if (voters.length >= before.length) logger.info({ voters }, APPLYING);
       else logger.warn({ voters, before }, `${APPLYING}, which leave fewer voters`);
       return;
@@ -205,9 +207,9 @@ export class MembershipReconciler {
     if (step.kind !== 'wait' && !this.hasMismatch) this.quietSinceMs = nowMs;
     if (nowMs - this.quietSinceMs < WARN_EVERY_MS) return;
     this.quietSinceMs = nowMs;
-    const voters = replica.paxos.configuration.quorums.voters.map(({ id }) => id);
+    const voters = replica.paxos.status.configuration.quorums.voters.map(({ id }) => id);
     const detail =
-      step.kind === 'wait' ? { reason: step.reason } : { leader: replica.paxos.leaderId };
+      step.kind === 'wait' ? { reason: step.reason } : { leader: replica.paxos.status.leaderId };
     self.peerIo.logger.warn(
       { voters, ...detail },
       'the server lines still differ from the membership',

@@ -1,6 +1,7 @@
 import { Prng } from '../../base/prng.ts';
 import { type Ballot, sameBallot } from '../ballot.ts';
 import { type Configuration, isVoterIn, quorumsOf } from '../configuration.ts';
+import type { Paxos } from '../paxos.ts';
 import { describeMember, PaxosCluster, type PaxosClusterOptions } from './cluster.ts';
 import { CONTROLS, type ControlName, release } from './controls.ts';
 import { HONEST, type Hooks, type PaxosNode } from './member.ts';
@@ -278,8 +279,8 @@ class ChaosRun {
 
   private reconfigure(member: PaxosNode): void {
     const { prng, cluster } = this;
-    if (member.paxos?.isOpen !== true) return;
-    const { id, quorums } = member.paxos.configuration;
+    if (member.paxos?.status.isOpen !== true) return;
+    const { id, quorums } = member.paxos.status.configuration;
     const voters = prng.shuffled(quorums.voters.map((voter) => voter.id));
     const others = prng.shuffled(
       cluster.all.map((other) => other.id).filter((other) => !voters.includes(other)),
@@ -314,9 +315,7 @@ class ChaosRun {
       }
     }
     const states = cluster.all.map((member) => {
-      const { role, decidedSlot, lastSlot, isCorrupt } = member.paxos as NonNullable<
-        PaxosNode['paxos']
-      >;
+      const { role, decidedSlot, lastSlot, isCorrupt } = (member.paxos as Paxos).status;
       const sees = `${role} decided ${decidedSlot} last ${lastSlot}${isCorrupt ? ' damaged' : ''}`;
       return `  ${member.id}: ${sees} | ${describeMember(member)}`;
     });
@@ -336,7 +335,7 @@ class ChaosRun {
       for (let i = cluster.fetches.length; i > 0; i--) cluster.answerFetch();
       for (let i = cluster.fetched.length; i > 0; i--) cluster.deliverFetched();
       for (const member of cluster.all) {
-        if (member.paxos?.wantsOpening === true) cluster.propose(member);
+        if (member.paxos?.status.wantsOpening === true) cluster.propose(member);
       }
     }
   }
@@ -344,8 +343,8 @@ class ChaosRun {
   /** Each new leader proposes again, because an entry can be lost with its leader. */
   private proposeGoal(goal: Goal | null): Goal | null {
     const { leader, checker } = this.cluster;
-    if (leader?.paxos?.isOpen !== true) return goal;
-    const { ballot, configuration } = leader.paxos;
+    if (leader?.paxos?.status.isOpen !== true) return goal;
+    const { ballot, configuration } = leader.paxos.status;
     if (configuration.id !== checker.configuration.id) return goal;
     if (goal !== null && sameBallot(goal.ballot, ballot)) return goal;
     const slot = leader.propose();

@@ -69,7 +69,7 @@ export class PaxosCluster implements World {
   }
 
   get leader(): PaxosNode | null {
-    const leaders = this.running.filter(({ paxos }) => paxos?.role === 'leader');
+    const leaders = this.running.filter(({ paxos }) => paxos?.status.role === 'leader');
     return leaders[leaders.length - 1] ?? null;
   }
 
@@ -92,7 +92,7 @@ export class PaxosCluster implements World {
   }
 
   decidedAnywhere(): number {
-    const known = this.all.map(({ paxos, applied }) => paxos?.decidedSlot ?? applied);
+    const known = this.all.map(({ paxos, applied }) => paxos?.status.decidedSlot ?? applied);
     return Math.max(0, ...known);
   }
 
@@ -190,7 +190,7 @@ export class PaxosCluster implements World {
     this.trace(`roll back ${id} to ${describeMember(member)}`);
     // A message does not outlive its connection, and each peer notices the new process.
     this.links.takeWhere(({ from, to }) => from === id || to === id);
-    for (const other of others) other.step((paxos) => paxos.count(id, true));
+    for (const other of others) other.step((paxos) => paxos.setCounted(id, true));
     this.connect(member);
   }
 
@@ -201,7 +201,7 @@ export class PaxosCluster implements World {
 
   reconfigure(member: PaxosNode, next: Configuration): void {
     const { paxos } = member;
-    if (paxos?.isOpen !== true) return;
+    if (paxos?.status.isOpen !== true) return;
     checkQuorumsIntersect(next);
     this.proposed.push(next);
     const members = [...next.quorums.voters.map(({ id }) => id), ...next.observers];
@@ -221,7 +221,7 @@ export class PaxosCluster implements World {
     const { from, to } = wanted;
     const [source, asker] = [this.member(from), this.member(to)];
     if (!source.isRunning || !asker.isRunning || !this.links.carries(from, to)) return;
-    const { slot } = (asker.paxos as NonNullable<typeof asker.paxos>).learnFrom;
+    const { slot } = (asker.paxos as NonNullable<typeof asker.paxos>).status.learnFrom;
     const { storage, stored } = source;
     if (slot >= stored) return;
     if (slot < storage.base.slot) {
@@ -261,7 +261,8 @@ export class PaxosCluster implements World {
     });
     if (isKnown || anchor.slot <= member.applied || member.storage.queue.length > 0) return isKnown;
     const { paxos } = member;
-    if (paxos?.role === 'leader' || paxos?.decidedSlot !== member.applied) return false;
+    if (paxos?.status.role === 'leader' || paxos?.status.decidedSlot !== member.applied)
+      return false;
     member.install(anchor, configuration);
     return true;
   }

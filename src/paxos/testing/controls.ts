@@ -32,7 +32,7 @@ export const CONTROLS: Readonly<Record<ControlName, Control>> = {
    */
   bytes(cluster, _, prng) {
     for (const member of cluster.running) {
-      const { replica } = (member.paxos as Paxos).promised;
+      const { replica } = (member.paxos as Paxos).status.promised;
       const from = prng.chance(0.7) ? replica : peerOf(cluster, member, prng).id;
       if (from === member.id || !cluster.members.has(from)) continue;
       cluster.trace(`${from} -> ${member.id} bytes`);
@@ -64,7 +64,7 @@ export const CONTROLS: Readonly<Record<ControlName, Control>> = {
     const peer = peerOf(cluster, member, prng);
     if (peer === member) return;
     cluster.trace(`uncount ${peer.id} at ${member.id}`);
-    member.step((paxos) => paxos.count(peer.id, false));
+    member.step((paxos) => paxos.setCounted(peer.id, false));
   },
   replace(cluster, member) {
     cluster.trace(`replace ${member.id}`);
@@ -95,7 +95,7 @@ export function release(cluster: PaxosCluster, member: PaxosNode): void {
   cluster.trace(`release ${member.id}`);
   member.step((paxos) => paxos.replaced(false));
   for (const { id } of cluster.all) {
-    if (id !== member.id) member.step((paxos) => paxos.count(id, true));
+    if (id !== member.id) member.step((paxos) => paxos.setCounted(id, true));
   }
   member.step((paxos) => paxos.abstain(false));
   member.step((paxos) => paxos.hold(false));
@@ -103,14 +103,14 @@ export function release(cluster: PaxosCluster, member: PaxosNode): void {
 
 function receiveBytes(paxos: Paxos, from: number): void {
   const stateOf = (): string => {
-    const { promised, accepted, lastSlot, decidedSlot, confirmedProbe } = paxos;
+    const { promised, accepted, lastSlot, decidedSlot, confirmedProbe } = paxos.status;
     return [promised.round, accepted.round, lastSlot, decidedSlot, confirmedProbe].join();
   };
-  const [before, leaderBefore] = [stateOf(), paxos.leaderId];
+  const [before, leaderBefore] = [stateOf(), paxos.status.leaderId];
   paxos.receiveBytes(from);
   check(stateOf() === before, 'bytes decide and confirm nothing', `bytes from ${from}`);
-  if (paxos.leaderId === leaderBefore) return;
-  const { leaderId, ballot, promised, role } = paxos;
+  if (paxos.status.leaderId === leaderBefore) return;
+  const { leaderId, ballot, promised, role } = paxos.status;
   const isBack = leaderId === from && sameBallot(ballot, promised) && role === 'follower';
   check(isBack, 'bytes bring back only the promised leader', `${leaderId} after bytes of ${from}`);
 }

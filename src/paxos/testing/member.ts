@@ -120,7 +120,7 @@ export class PaxosNode {
 
   /** The last applied slot that a snapshot or a fetch may include. */
   get stored(): number {
-    return this.hasRunAhead ? (this.paxos as Paxos).storedSlot : this.applied;
+    return this.hasRunAhead ? (this.paxos as Paxos).status.storedSlot : this.applied;
   }
 
   runAhead(isAllowed: boolean): void {
@@ -222,7 +222,7 @@ export class PaxosNode {
 
   /** Snapshots, fetches and the watermark all rely on the disk having the chosen log this far. */
   private checkStored(paxos: Paxos): void {
-    const slot = Math.max(paxos.storedSlot, paxos.watermark?.slot ?? 0);
+    const slot = Math.max(paxos.status.storedSlot, paxos.status.watermark?.slot ?? 0);
     if (slot <= this.storage.base.slot) return;
     const own = this.storage.at(slot);
     const isThere = own !== null && this.world.checker.isChosen(own);
@@ -269,19 +269,19 @@ export class PaxosNode {
 
   /** "At most one proposer per ballot": Paxos Made Simple, section 2.2, distinct numbers. */
   private checkLeadership(paxos: Paxos): void {
-    if (paxos.role !== 'leader') return;
-    this.world.leads(this.id, paxos.configuration.id, paxos.ballot);
+    if (paxos.status.role !== 'leader') return;
+    this.world.leads(this.id, paxos.status.configuration.id, paxos.status.ballot);
   }
 
   /** Paxos Made Simple, section 2.1: a replica learns only values that are chosen. */
   private checkDecided(paxos: Paxos): void {
     const { checker } = this.world;
-    for (let slot = this.checkedDecided + 1; slot <= paxos.decidedSlot; slot++) {
-      const hash = paxos.hashAt(slot);
+    for (let slot = this.checkedDecided + 1; slot <= paxos.status.decidedSlot; slot++) {
+      const hash = paxos.status.hashAt(slot);
       if (hash === null) continue;
       check(checker.isChosen({ slot, hash }), 'decided only what is chosen', `${this.id}: ${slot}`);
     }
-    this.checkedDecided = Math.max(this.checkedDecided, paxos.decidedSlot);
+    this.checkedDecided = Math.max(this.checkedDecided, paxos.status.decidedSlot);
   }
 
   /** Completes the oldest write, and reports it to the core. */
@@ -337,12 +337,12 @@ export class PaxosNode {
   /** A linearizable read: its index, and the floor that it must not miss. */
   askToRead(): void {
     this.step((paxos) => {
-      if (!paxos.isOpen) return;
+      if (!paxos.status.isOpen) return;
       this.reads.push({
         probe: paxos.confirm(),
-        ballot: paxos.ballot,
+        ballot: paxos.status.ballot,
         floor: this.world.decidedAnywhere(),
-        index: paxos.readIndex,
+        index: paxos.status.readIndex,
       });
     });
   }
@@ -350,11 +350,11 @@ export class PaxosNode {
   /** The Raft dissertation, section 6.4: a read sees what was decided before it began. */
   private checkReads(paxos: Paxos): void {
     if (this.reads.length === 0) return;
-    if (paxos.role !== 'leader') this.reads = [];
-    const due = this.reads.filter(({ probe }) => probe <= paxos.confirmedProbe);
-    this.reads = this.reads.filter(({ probe }) => probe > paxos.confirmedProbe);
+    if (paxos.status.role !== 'leader') this.reads = [];
+    const due = this.reads.filter(({ probe }) => probe <= paxos.status.confirmedProbe);
+    this.reads = this.reads.filter(({ probe }) => probe > paxos.status.confirmedProbe);
     for (const { ballot, index, floor } of due) {
-      if (!sameBallot(ballot, paxos.ballot)) continue;
+      if (!sameBallot(ballot, paxos.status.ballot)) continue;
       check(index >= floor, 'linearizable reads', `${this.id} reads at ${index}, not ${floor}`);
     }
   }
@@ -378,8 +378,8 @@ export class PaxosNode {
   /** Proposes what a replica would: its opening when due, else a batch. */
   propose(): number | null {
     const { paxos } = this;
-    if (paxos === null || (!paxos.wantsOpening && !paxos.isOpen)) return null;
-    const kind = paxos.wantsOpening ? EntryKind.opening : EntryKind.batch;
+    if (paxos === null || (!paxos.status.wantsOpening && !paxos.status.isOpen)) return null;
+    const kind = paxos.status.wantsOpening ? EntryKind.opening : EntryKind.batch;
     const n = ++this.proposals;
     let slot = 0;
     this.step((core) => {

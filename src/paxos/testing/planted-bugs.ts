@@ -3,9 +3,9 @@ import { type Ballot, compareBallots, NO_BALLOT } from '../ballot.ts';
 import type { PaxosState } from '../core.ts';
 import type { Election, Promised } from '../election.ts';
 import type { Entry } from '../entry.ts';
-import type { Leader } from '../leader.ts';
 import type { Message } from '../messages.ts';
 import { Paxos, type PaxosOptions } from '../paxos.ts';
+import type { SharedFields } from '../status.ts';
 import { testChain } from './chain.ts';
 import { run, type Weights } from './chaos.ts';
 import { HONEST, type Hooks } from './member.ts';
@@ -26,7 +26,7 @@ interface Insides {
   core: PaxosState;
   acceptor: Acceptor;
   election: Election;
-  leading: Leader | null;
+  shared: SharedFields;
 }
 
 type Any = Record<string, unknown>;
@@ -36,7 +36,7 @@ function broken(breakIt: (insides: Insides, paxos: Paxos) => void): Partial<Hook
   return {
     create: (options: PaxosOptions) => {
       const paxos = new Paxos(options);
-      requireMembers(paxos, 'core', 'acceptor', 'election', 'leading');
+      requireMembers(paxos, 'core', 'acceptor', 'election', 'shared');
       breakIt(paxos as unknown as Insides, paxos);
       return paxos;
     },
@@ -182,7 +182,7 @@ export const PLANTED_BUGS: readonly PlantedBug[] = [
   ),
   bug('phase 1 adopts the longest log, whatever its ballot', 'P2c', 10_000, {
     deliver: (m, { paxos }) =>
-      m.type === 'promise' && paxos !== null ? { ...m, accepted: paxos.accepted } : m,
+      m.type === 'promise' && paxos !== null ? { ...m, accepted: paxos.status.accepted } : m,
   }),
   bug(
     'truncation does not lower the durable index',
@@ -204,9 +204,9 @@ export const PLANTED_BUGS: readonly PlantedBug[] = [
     500,
     {
       deliver: (m, { paxos }) => {
-        if (m.type !== 'heartbeatReply' || !m.synced || paxos?.role !== 'leader') return m;
+        if (m.type !== 'heartbeatReply' || !m.synced || paxos?.status.role !== 'leader') return m;
         const { ballot, configurationId, last: slot } = m;
-        const hash = paxos.hashAt(slot);
+        const hash = paxos.status.hashAt(slot);
         return hash === null ? m : { type: 'accepted', ballot, configurationId, slot, hash };
       },
     },
@@ -239,7 +239,8 @@ export const PLANTED_BUGS: readonly PlantedBug[] = [
   bug('a leader continues after a stop-sign', 'a stop-sign ends its configuration', 5000, {
     ...broken((insides, paxos) => {
       replaceMethod(paxos, 'configurationChanged', () => () => {
-        const { leading, core } = insides;
+        const { core } = insides;
+        const { leading } = insides.shared;
         if (leading === null) return;
         leading.announce();
         core.accepted = leading.ballot;
@@ -346,7 +347,7 @@ export const PLANTED_BUGS: readonly PlantedBug[] = [
     2000,
     {
       ...broken((_insides, paxos) => {
-        paxos.confirm = () => paxos.confirmedProbe;
+        paxos.confirm = () => paxos.status.confirmedProbe;
       }),
     },
     // A leader stalls, and resumes after another has decided more slots than it had proposed.
@@ -357,7 +358,9 @@ export const PLANTED_BUGS: readonly PlantedBug[] = [
     'reads need a fresh read index; Raft diss., 6.4',
     800,
     {
-      ...broken((_insides, paxos) => replaceGetter(paxos, 'readIndex', () => paxos.decidedSlot)),
+      ...broken((_insides, paxos) =>
+        replaceGetter(paxos.status, 'readIndex', () => paxos.status.decidedSlot),
+      ),
     },
     READS,
   ),

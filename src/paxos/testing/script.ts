@@ -105,7 +105,7 @@ class ScriptRunner {
       handover: () => member.step((paxos) => paxos.handOver()),
       reconfigure: () => {
         const voters = (words[0] ?? '').split(',').map(Number);
-        const id = (member.paxos?.configuration.id ?? 0) + 1;
+        const id = (member.paxos?.status.configuration.id ?? 0) + 1;
         world.reconfigure(member, configurationOf(id, voters));
       },
     };
@@ -170,7 +170,7 @@ class ScriptRunner {
       for (const member of world.running)
         while (member.storage.queue.length > 0) member.completeWrite();
       for (const member of world.running)
-        if (member.paxos?.wantsOpening === true) world.propose(member);
+        if (member.paxos?.status.wantsOpening === true) world.propose(member);
       for (let i = world.fetches.length; i > 0; i--) world.answerFetch();
       for (let i = world.fetched.length; i > 0; i--) world.deliverFetched();
       const isQuiet = world.running.every(({ storage }) => storage.queue.length === 0);
@@ -191,7 +191,8 @@ function configurationOf(id: number, ids: readonly number[]) {
 function statusOf(member: PaxosNode): string {
   const { paxos, id } = member;
   if (paxos === null) return `${id}: down`;
-  const { role, promised, accepted, configuration, decidedSlot, lastSlot, isCorrupt } = paxos;
+  const { role, promised, accepted, configuration, decidedSlot, lastSlot, isCorrupt } =
+    paxos.status;
   const ballots = `promised ${ballotKey(promised)} accepted ${ballotKey(accepted)}`;
   const log = `decided ${decidedSlot} of ${lastSlot}${isCorrupt ? ' damaged' : ''}`;
   return `${id}: ${role} c${configuration.id} ${ballots} ${log}`;

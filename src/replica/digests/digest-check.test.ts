@@ -16,8 +16,8 @@ function corrupt(group: TestGroup, ...ids: number[]): void {
 /** Writes sequentially until `slots` slots are decided. */
 function write(group: TestGroup, at: number, client: TestClient, slots: number): void {
   const { paxos } = group.replica(at);
-  const until = paxos.lastSlot + slots;
-  for (let n = 0; paxos.lastSlot < until && n < 2 * slots; n++) {
+  const until = paxos.status.lastSlot + slots;
+  for (let n = 0; paxos.status.lastSlot < until && n < 2 * slots; n++) {
     group.create(at, client, `/${until}-${n}`);
     group.clock.advance(1);
   }
@@ -73,13 +73,13 @@ describe('state comparison between replicas', () => {
     const client = group.client(leader);
     corrupt(group, one, two);
     write(group, leader, client, 3 * DIGEST_EVERY_SLOTS);
-    const { lastSlot } = group.replica(leader).paxos;
+    const { lastSlot } = group.replica(leader).paxos.status;
     expect(group.disputes).toEqual([[leader, expect.any(Number)]]);
     expect(group.replica(leader).digests.mismatchCount).toBe(1);
     group.create(leader, client, '/more');
     group.clock.advance(1_000);
     expect([group.has(leader, '/more'), group.fatal]).toEqual([false, []]);
-    expect(group.replica(leader).paxos.lastSlot).toBe(lastSlot);
+    expect(group.replica(leader).paxos.status.lastSlot).toBe(lastSlot);
   });
 
   it('checks a replica that was disconnected once it returns', () => {

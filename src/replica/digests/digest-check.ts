@@ -1,5 +1,5 @@
 import type { Ballot } from '../../paxos/ballot.ts';
-import type { Paxos } from '../../paxos/paxos.ts';
+import type { PaxosStatus } from '../../paxos/status.ts';
 import type { PeerPort } from '../peer-port.ts';
 import {
   DIGEST_EVERY_SLOTS,
@@ -39,7 +39,7 @@ export interface DigestCheckOptions {
   readonly serverId: number;
   readonly isDynamic?: boolean;
   readonly state: { readonly digestHigh: number; readonly digestLow: number };
-  readonly paxos: Pick<Paxos, 'isAlone' | 'configuration'>;
+  readonly paxos: Pick<PaxosStatus, 'isAlone' | 'configuration'>;
   readonly peers: Pick<PeerPort, 'sendDigests' | 'sendDigestMismatch'>;
   readonly onFatal: (error: Error) => void;
   /** Digests differ at `slot` and none has a majority. Called with null when that is resolved. */

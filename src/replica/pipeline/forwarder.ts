@@ -83,7 +83,7 @@ export class Forwarder {
 
   /** A leader that is alone sees the activity of its own sessions directly. */
   get reportsOwnSessions(): boolean {
-    return this.mayReport && !this.options.paxos.isAlone;
+    return this.mayReport && !this.options.paxos.status.isAlone;
   }
 
   /** Sends a report with these touches and those of the dynamic observers. */
@@ -93,7 +93,8 @@ export class Forwarder {
     if (leaderId === null) return;
     const acceptsWithheld = this.options.acceptsWithheld && relay.acceptsWithheld;
     const report = { number, touches: [...own, ...relay.takeReport(number)], acceptsWithheld };
-    if (this.isRemote) peers.report(leaderId, leaderBallot, report, paxos.endorses(leaderBallot));
+    if (this.isRemote)
+      peers.report(leaderId, leaderBallot, report, paxos.status.endorses(leaderBallot));
     else {
       leadership.onReport(leaderId, report);
       turn.wake();
@@ -110,7 +111,7 @@ export class Forwarder {
   /** A leader cannot confirm its leadership with a quorum until it has opened. */
   private get mayAsk(): boolean {
     const { serverId, paxos } = this.options;
-    return this.leaderId !== serverId || paxos.isOpen;
+    return this.leaderId !== serverId || paxos.status.isOpen;
   }
 
   private requestReadIndex(): void {
@@ -125,6 +126,7 @@ export class Forwarder {
     const { serverId, peers, leadership, paxos } = this.options;
     if (leaderId === null || number === null) return;
     if (leaderId === serverId) leadership.onReadIndexRequest(leaderId, number);
-    else peers.requestReadIndex(leaderId, leaderBallot, number, paxos.endorses(leaderBallot));
+    else
+      peers.requestReadIndex(leaderId, leaderBallot, number, paxos.status.endorses(leaderBallot));
   }
 }

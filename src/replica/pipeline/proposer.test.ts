@@ -21,17 +21,19 @@ class Bench {
   private chunks = 0;
   readonly proposed: { kind: number; body: Uint8Array }[] = [];
   readonly paxos = {
-    wantsOpening: false,
-    isOpen: true,
-    isAlone: false,
-    lastSlot: 0,
-    decidedSlot: Number.POSITIVE_INFINITY,
-    releasedSlot: 0,
-    progress: [],
-    configuration: { id: 1, quorums: { voters: [] }, observers: [] },
     propose: (kind: number, body: Uint8Array): number => {
       this.proposed.push({ kind, body });
-      return ++this.paxos.lastSlot;
+      return ++this.paxos.status.lastSlot;
+    },
+    status: {
+      wantsOpening: false,
+      isOpen: true,
+      isAlone: false,
+      lastSlot: 0,
+      decidedSlot: Number.POSITIVE_INFINITY,
+      releasedSlot: 0,
+      progress: [],
+      configuration: { id: 1, quorums: { voters: [] }, observers: [] },
     },
   };
   readonly proposer: Proposer = new Proposer({
@@ -64,13 +66,13 @@ describe('a leader proposes', () => {
   it('its first entry before anything else, however busy the disk is', () => {
     const bench = new Bench();
     bench.arrive(WRITE);
-    bench.paxos.wantsOpening = true;
-    bench.paxos.isOpen = false;
+    bench.paxos.status.wantsOpening = true;
+    bench.paxos.status.isOpen = false;
     expect(bench.proposer.propose(false)).toBe(true);
-    bench.paxos.wantsOpening = false;
+    bench.paxos.status.wantsOpening = false;
     expect(bench.proposer.propose(true)).toBe(false);
     expect(bench.proposed.map(({ kind }) => kind)).toEqual([EntryKind.opening]);
-    bench.paxos.isOpen = true;
+    bench.paxos.status.isOpen = true;
     expect(bench.proposer.propose(true)).toBe(true);
     expect(bench.proposed.map(({ kind }) => kind)).toEqual([EntryKind.opening, EntryKind.batch]);
   });
@@ -85,7 +87,7 @@ describe('a leader proposes', () => {
 
   it('no third batch until the first is decided', () => {
     const bench = new Bench();
-    bench.paxos.decidedSlot = 0;
+    bench.paxos.status.decidedSlot = 0;
     const proposeOne = (): boolean => {
       bench.arrive(WRITE);
       return bench.proposer.propose(true);
@@ -93,7 +95,7 @@ describe('a leader proposes', () => {
     expect([proposeOne(), proposeOne(), proposeOne()]).toEqual([true, true, false]);
     const { length } = bench.lastBody;
     bench.arrive(WRITE);
-    bench.paxos.decidedSlot = 1;
+    bench.paxos.status.decidedSlot = 1;
     expect(bench.proposer.propose(true)).toBe(true);
     expect(bench.lastBody.length).toBe(2 * length);
   });
@@ -101,8 +103,8 @@ describe('a leader proposes', () => {
   it('one more batch at each tick while decisions are slow, up to a limit', () => {
     const bench = new Bench();
     const { proposer, paxos } = bench;
-    paxos.lastSlot = 2;
-    paxos.decidedSlot = 0;
+    paxos.status.lastSlot = 2;
+    paxos.status.decidedSlot = 0;
     expect(proposer.tick()).toBe(false);
     for (let slot = 3; slot <= 65; slot++) {
       bench.arrive(WRITE);
@@ -113,7 +115,7 @@ describe('a leader proposes', () => {
 
   it('a full batch immediately, however many are undecided', () => {
     const bench = new Bench();
-    bench.paxos.decidedSlot = 0;
+    bench.paxos.status.decidedSlot = 0;
     const filled = { ...WRITE, body: new Uint8Array(BATCH_BYTES_MAX) };
     for (let slot = 1; slot < 5; slot++) {
       bench.arrive(filled);
@@ -148,7 +150,7 @@ describe('a leader proposes', () => {
     bench.proposer.release(2);
     next();
     expect(new Set(buffers).size).toBe(3);
-    bench.paxos.releasedSlot = 1;
+    bench.paxos.status.releasedSlot = 1;
     bench.proposer.release(3);
     next();
     next();
@@ -163,7 +165,7 @@ describe('a leader proposes', () => {
     const first = bench.lastBody.buffer;
     bench.proposer.forget();
     bench.proposals.clear();
-    bench.paxos.releasedSlot = 9;
+    bench.paxos.status.releasedSlot = 9;
     bench.proposer.release(9);
     for (let i = 0; i < 6; i++) {
       bench.arrive(WRITE);

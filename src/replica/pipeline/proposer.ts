@@ -72,14 +72,14 @@ export class Proposer {
     const { paxos, clock, groupCommit } = this.options;
     const waitedMs = this.backlogSinceMs === null ? 0 : clock.monotonicMs() - this.backlogSinceMs;
     this.backlogSinceMs = null;
-    if (paxos.wantsOpening) {
-      paxos.propose(EntryKind.opening, openingBody(clock.wallMs(), !paxos.isAlone));
+    if (paxos.status.wantsOpening) {
+      paxos.propose(EntryKind.opening, openingBody(clock.wallMs(), !paxos.status.isAlone));
       return true;
     }
-    const undecided = paxos.lastSlot - paxos.decidedSlot;
-    const skipsDisk = !diskIsIdle && undecided === 0 && paxos.runsAhead;
+    const undecided = paxos.status.lastSlot - paxos.status.decidedSlot;
+    const skipsDisk = !diskIsIdle && undecided === 0 && paxos.status.runsAhead;
     const room = UNWRITTEN_BYTES_MAX - (skipsDisk ? 0 : unwrittenBytes);
-    if (!paxos.isOpen || room <= 0) return false;
+    if (!paxos.status.isOpen || room <= 0) return false;
     const undecidedMax = this.isOverdue ? SLOTS_UNDECIDED_AT_TICK_MAX : SLOTS_UNDECIDED_MAX;
     const isAhead = !(diskIsIdle || skipsDisk) || undecided >= undecidedMax;
     if (isAhead && !this.hasFullBatch) return false;
@@ -124,7 +124,7 @@ export class Proposer {
   /** Reuses the buffers of batches that are applied and that Paxos no longer refers to. */
   release(appliedSlot: number): void {
     const { paxos, proposals } = this.options;
-    const upTo = Math.min(appliedSlot, paxos.releasedSlot);
+    const upTo = Math.min(appliedSlot, paxos.status.releasedSlot);
     while (this.proposed.length > 0 && (this.proposed[0] as Proposed).slot <= upTo) {
       proposals.release((this.proposed.shift() as Proposed).batch);
     }
@@ -144,11 +144,14 @@ export class Proposer {
   private proposeReconfig(): boolean {
     const { paxos, proposals, state, serverId, identityOf, clock, stats } = this.options;
     const { pendingReconfig } = proposals;
-    if (pendingReconfig === null || state.slot < paxos.lastSlot) return false;
+    if (pendingReconfig === null || state.slot < paxos.status.lastSlot) return false;
     const isNewLeader = clock.monotonicMs() - stats.ledSinceMs < this.options.reconfigSyncMs;
-    if (isNewLeader && awaitsFollowers(pendingReconfig.bytes, state, paxos, serverId, identityOf))
+    if (
+      isNewLeader &&
+      awaitsFollowers(pendingReconfig.bytes, state, paxos.status, serverId, identityOf)
+    )
       return false;
-    const proposal = proposalFor(pendingReconfig.bytes, state, paxos, serverId, identityOf);
+    const proposal = proposalFor(pendingReconfig.bytes, state, paxos.status, serverId, identityOf);
     paxos.propose(proposal.kind, proposal.body);
     stats.proposalBytes.record(proposal.body.length);
     proposals.resume();

@@ -43,13 +43,13 @@ export class StalledDiskRunAhead {
    */
   get stalledMs(): number {
     const { paxos, writes } = this.options;
-    return paxos.decidedSlot > paxos.storedSlot ? writes.waitedMs : 0;
+    return paxos.status.decidedSlot > paxos.status.storedSlot ? writes.waitedMs : 0;
   }
 
   /** Like `stalledMs`, but 0 as long as the decided entries are applied nevertheless. */
   get heldUpMs(): number {
     const { paxos, writes } = this.options;
-    return paxos.decidedSlot > paxos.deliveredSlot ? writes.waitedMs : 0;
+    return paxos.status.decidedSlot > paxos.status.deliveredSlot ? writes.waitedMs : 0;
   }
 
   /**
@@ -65,12 +65,12 @@ export class StalledDiskRunAhead {
     const isStalled = Math.max(waitedMs, lastTookMs) >= STALL_MS_MIN && waitedMs < STALL_MS_MAX;
     paxos.runAhead(isStalled && this.failure === null && hasDiskSpace());
     if (this.waiters.length > 0) this.release();
-    return paxos.runsAhead;
+    return paxos.status.runsAhead;
   }
 
   /** Resolves once the log on disk reaches an applied slot. Null if it does already. */
   whenStored(slot: number): Promise<void> | null {
-    if (slot <= this.options.paxos.storedSlot) return null;
+    if (slot <= this.options.paxos.status.storedSlot) return null;
     if (this.failure !== null) return Promise.reject(this.failure);
     return new Promise((resolve, reject) => this.waiters.push({ slot, resolve, reject }));
   }
@@ -94,7 +94,7 @@ export class StalledDiskRunAhead {
   }
 
   private release(): void {
-    const { storedSlot } = this.options.paxos;
+    const { storedSlot } = this.options.paxos.status;
     for (const { slot, resolve } of this.waiters) if (slot <= storedSlot) resolve();
     this.waiters = this.waiters.filter(({ slot }) => slot > storedSlot);
   }

@@ -12,11 +12,13 @@ function setUp() {
   let probes = 0;
   const paxos = {
     confirm: () => ++probes,
-    confirmedProbe: 0,
-    endorsedRequest: 0,
-    decidesWith: (id: number) => id === VOTER,
-    ballot: { round: 1, replica: SELF },
-    configuration: { quorums: { voters: [{ id: SELF }, { id: VOTER }] } },
+    status: {
+      confirmedProbe: 0,
+      endorsedRequest: 0,
+      decidesWith: (id: number) => id === VOTER,
+      ballot: { round: 1, replica: SELF },
+      configuration: { quorums: { voters: [{ id: SELF }, { id: VOTER }] } },
+    },
   };
   const confirmations = new LeaseConfirmationQueue(
     paxos as unknown as Confirming,
@@ -51,7 +53,7 @@ it('confirms an endorsed report at once only if its sender completes a quorum', 
   add(OBSERVER, 2, true);
   add(VOTER, 3, true);
   expect(answers()).toEqual(['report 3']);
-  paxos.confirmedProbe = 2;
+  paxos.status.confirmedProbe = 2;
   expect(answers()).toEqual(['own report 1', 'report 2']);
 });
 
@@ -61,7 +63,7 @@ it("keeps the order of a peer's reports, and waits for age resets", () => {
   add(VOTER, 2, true);
   add(VOTER, 3, true, 9);
   expect(answers()).toEqual([]);
-  paxos.confirmedProbe = 1;
+  paxos.status.confirmedProbe = 1;
   expect([answers(), answers(9)]).toEqual([['report 1', 'report 2'], ['report 3']]);
 });
 
@@ -69,12 +71,12 @@ it('requests endorsements only for a late heartbeat, and uses them only for earl
   const { paxos, confirmations, add, answers } = setUp();
   add(SELF, 1);
   confirmations.tick();
-  paxos.confirmedProbe = 1;
+  paxos.status.confirmedProbe = 1;
   add(SELF, 2);
   confirmations.tick();
   expect(answers()).toEqual(['own report 1']);
   for (let tick = 0; tick < 3; tick++) confirmations.tick();
   add(SELF, 3);
-  paxos.endorsedRequest = 1;
+  paxos.status.endorsedRequest = 1;
   expect(answers()).toEqual(['request 1 to 2', 'own report 2']);
 });

@@ -4,16 +4,7 @@ import type { Paxos } from '../../paxos/paxos.ts';
 import type { PeerPort } from '../peer-port.ts';
 
 /** The part of `Paxos` that `LeaseConfirmationQueue` uses. */
-export type Confirming = Pick<
-  Paxos,
-  | 'confirm'
-  | 'confirmedProbe'
-  | 'decidesWith'
-  | 'endorsedRequest'
-  | 'ballot'
-  | 'configuration'
-  | 'decidedSlot'
->;
+export type Confirming = Pick<Paxos, 'confirm' | 'status'>;
 
 /** A session report, as the leader has received it. */
 export interface ReceivedReport {
@@ -70,7 +61,7 @@ export class LeaseConfirmationQueue {
 
   add(report: ReceivedReport): void {
     const { paxos, queues } = this;
-    const hasQuorum = report.isEndorsed && paxos.decidesWith(report.peer);
+    const hasQuorum = report.isEndorsed && paxos.status.decidesWith(report.peer);
     if (!hasQuorum) this.lastProbe = paxos.confirm();
     const waiting = hasQuorum
       ? { ...report, probe: 0, request: 0 }
@@ -84,17 +75,17 @@ export class LeaseConfirmationQueue {
   tick(): void {
     const { paxos, peers, serverId, probeAtTick } = this;
     this.probeAtTick = this.lastProbe;
-    if (probeAtTick <= paxos.confirmedProbe) return;
+    if (probeAtTick <= paxos.status.confirmedProbe) return;
     this.lastProbe = this.probeAtTick = 0;
     this.lastRequest++;
-    for (const { id } of paxos.configuration.quorums.voters)
-      if (id !== serverId) peers.requestEndorsement?.(id, paxos.ballot, this.lastRequest);
+    for (const { id } of paxos.status.configuration.quorums.voters)
+      if (id !== serverId) peers.requestEndorsement?.(id, paxos.status.ballot, this.lastRequest);
   }
 
   /** Removes and answers the reports that are confirmed. */
   answer(passedMark: number, own: OwnConfirmations): void {
     if (this.queues.size === 0 && this.awaitedMarks.size === 0) return;
-    const { confirmedProbe, endorsedRequest } = this.paxos;
+    const { confirmedProbe, endorsedRequest } = this.paxos.status;
     for (const [peer, mark] of this.awaitedMarks) {
       if (mark > passedMark) continue;
       this.awaitedMarks.delete(peer);
@@ -137,7 +128,7 @@ export class LeaseConfirmationQueue {
     withheld: readonly Withheld[],
     own: OwnConfirmations,
   ): void {
-    const { decidedSlot } = this.paxos;
+    const { decidedSlot } = this.paxos.status;
     if (peer === this.serverId) own.onReportConfirmed(number, withheld);
     else this.peers.confirmReport(peer, { number, decidedSlot, endedSlot, withheld });
   }

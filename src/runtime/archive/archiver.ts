@@ -32,7 +32,7 @@ export function createArchiver(
   const preferred = (): number[] | null => {
     const others = member?.configuredOthers() ?? [];
     if (others.length === 0) return null;
-    const { leaderId } = replica.paxos;
+    const { leaderId } = replica.paxos.status;
     return others
       .map((other) => other.serverId)
       .filter((id) => id !== leaderId && (leaderId === serverId || id < serverId))

@@ -153,7 +153,7 @@ export class DiskFaultPolicy {
     const { heldUpMs } = replica;
     const wasRefusing = this.refusesClients;
     // Without a leader no other server is better, and a full disk can still serve reads.
-    const isLastResort = isFull && replica.paxos.leaderId === null;
+    const isLastResort = isFull && replica.paxos.status.leaderId === null;
     if (heldUpMs <= this.options.stallMs || isLastResort) this.heldUpChecks = 0;
     else this.heldUpChecks += heldUpMs < this.options.longStallMs ? 1 : LONG_STALL_WEIGHT;
     if (wasRefusing || !this.refusesClients) return;
@@ -186,9 +186,9 @@ export class DiskFaultPolicy {
   private get shouldLeaveStalledDisk(): boolean {
     const { paxos, runAhead } = this.options.replica;
     const isShortOfMemory =
-      runAhead.stalledMs > SHORT_STALL_MS && paxos.unwrittenShare >= UNWRITTEN_SHARE_MAX;
+      runAhead.stalledMs > SHORT_STALL_MS && paxos.status.unwrittenShare >= UNWRITTEN_SHARE_MAX;
     const isDue = isShortOfMemory || this.stalledChecks >= CHECKS_BEFORE_TRANSFER;
-    return isDue && paxos.canElectSuccessor(false);
+    return isDue && paxos.status.canElectSuccessor(false);
   }
 
   private get tick(): number {

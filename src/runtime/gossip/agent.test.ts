@@ -76,7 +76,9 @@ function newAgent(config: ServerConfig = configOf(), role?: AgentOptions['role']
   const id = new Uint8Array(16).fill(1);
   const quorums = { voters: [{ id: 1, weight: 1, group: 0 }] };
   const configuration = { id: 1, quorums, observers: [] };
-  const paxos = { role: 'leader', leaderId: 1, ballot: { round: 1, replica: 1 }, configuration };
+  const paxos = {
+    status: { role: 'leader', leaderId: 1, ballot: { round: 1, replica: 1 }, configuration },
+  };
   const agent = GossipAgent.for({
     config,
     io,

@@ -34,10 +34,12 @@ function configOf(...lines: string[]): ServerConfig {
 function replicaOf(voters: readonly number[], role: 'leader' | 'follower' = 'follower'): Replica {
   const quorums = { voters: voters.map((id) => ({ id, weight: 1, group: 0 })) };
   const paxos = {
-    role,
-    leaderId: 1,
-    ballot: { round: 7, replica: 1 },
-    configuration: { id: 1, quorums, observers: [] },
+    status: {
+      role,
+      leaderId: 1,
+      ballot: { round: 7, replica: 1 },
+      configuration: { id: 1, quorums, observers: [] },
+    },
   };
   return { paxos, state: { slot: 9, zxid: 5 } } as unknown as Replica;
 }

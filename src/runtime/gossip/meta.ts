@@ -120,7 +120,7 @@ export interface MetaOptions {
 export function metaOf(options: MetaOptions): Meta {
   const { endpoint, replica, serverId, clientPort, load } = options;
   const { paxos, state } = replica;
-  const isMember = isVoterIn(paxos.configuration, serverId);
+  const isMember = isVoterIn(paxos.status.configuration, serverId);
   return {
     role: isMember ? 'voter' : 'observer',
     // A dynamic observer's id is in no configuration, so it is not advertised.
@@ -129,8 +129,8 @@ export function metaOf(options: MetaOptions): Meta {
     bulkAddress: endpoint.bulkAddress,
     clientPort,
     version: VERSION,
-    leader: serverTag(paxos.leaderId),
-    leaderRound: paxos.ballot.round,
+    leader: serverTag(paxos.status.leaderId),
+    leaderRound: paxos.status.ballot.round,
     load,
     appliedSlot: state.slot,
     appliedZxid: state.zxid,
@@ -151,7 +151,7 @@ const SINGLE_VOTER_FANOUT = 4;
 
 /** How many members this server pushes the log to. A leader saves its uplink for the voters. */
 export function fanoutOf({ paxos }: Replica, serverId: number): number {
-  const { configuration, role } = paxos;
+  const { configuration, role } = paxos.status;
   if (!isVoterIn(configuration, serverId)) return GOSSIP_TUNING.degreeMax;
   if (configuration.quorums.voters.length === 1) return SINGLE_VOTER_FANOUT;
   return role === 'leader' ? 0 : GOSSIP_TUNING.degreeMax;

@@ -27,7 +27,8 @@ export function createControls(options: ControlsOptions): Controls {
     },
     transferLeadership: (to) => {
       const transfer = member?.leaderTransfer;
-      if (!transfer || (to !== null && !isVoterIn(replica.paxos.configuration, to))) return false;
+      if (!transfer || (to !== null && !isVoterIn(replica.paxos.status.configuration, to)))
+        return false;
       if (isTransferring) return true;
       isTransferring = true;
       void transfer.run(to).then((result) => {

@@ -64,7 +64,7 @@ export function startPeerStatusPoll(
     status,
     clock: io.clock,
     clusterId: storage.identity.clusterId,
-    quorum: () => replica.paxos.configuration.quorums,
+    quorum: () => replica.paxos.status.configuration.quorums,
     others: () => peering.others(),
   });
   check.start();

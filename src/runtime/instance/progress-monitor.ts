@@ -9,7 +9,7 @@ type Watched = Pick<
   Replica,
   'hasLeader' | 'hasOwnCommands' | 'ownProgress' | 'areWritesBlocked'
 > & {
-  readonly paxos: { readonly lastSlot: number };
+  readonly paxos: { readonly status: { readonly lastSlot: number } };
   readonly writes: { readonly waitedMs: number };
   readonly state: { readonly slot: number };
 };
@@ -57,6 +57,6 @@ export class WriteProgressMonitor {
   private awaitedNow(): string {
     const { hasOwnCommands, ownProgress, paxos, state } = this.replica;
     if (hasOwnCommands) return `chunk ${ownProgress}`;
-    return paxos.lastSlot > state.slot ? `slot ${state.slot}` : '';
+    return paxos.status.lastSlot > state.slot ? `slot ${state.slot}` : '';
   }
 }

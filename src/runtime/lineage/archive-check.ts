@@ -121,8 +121,9 @@ class ComparisonRun {
 function survivingLog({ storage, replica: { paxos } }: LineageInstance): SurvivingLog {
   const { tail } = storage.log;
   // A server whose disk has stalled knows decided entries that a recovery would not find there.
-  const hash = paxos.decidedSlot < tail.slot ? paxos.hashAt(paxos.decidedSlot) : null;
-  const decided = hash === null ? tail : { slot: paxos.decidedSlot, hash };
+  const hash =
+    paxos.status.decidedSlot < tail.slot ? paxos.status.hashAt(paxos.status.decidedSlot) : null;
+  const decided = hash === null ? tail : { slot: paxos.status.decidedSlot, hash };
   return { clusterId: storage.identity.clusterId, storage, decided };
 }
 

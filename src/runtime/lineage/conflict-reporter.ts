@@ -46,7 +46,7 @@ export class ConflictReporter {
     const { openings } = localHistory.memory;
     this.isSearching = true;
     try {
-      await search.run({ storage, openings, decidedSlot: replica.paxos.storedSlot });
+      await search.run({ storage, openings, decidedSlot: replica.paxos.status.storedSlot });
     } finally {
       this.isSearching = false;
     }

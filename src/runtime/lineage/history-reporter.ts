@@ -71,7 +71,7 @@ export class LocalHistoryReporter {
     return {
       hasLeader,
       leaderlessMs,
-      isCorrupt: paxos !== undefined && (paxos.isCorrupt || paxos.isRolledBack),
+      isCorrupt: paxos !== undefined && (paxos.status.isCorrupt || paxos.status.isRolledBack),
       position: hasLeader || instance === null ? null : position,
       used: this.memory.used,
       hasQuorum: hasLeader || this.reachesQuorum,
@@ -96,7 +96,7 @@ export class LocalHistoryReporter {
   async refreshPosition(): Promise<ReplicaPosition | null> {
     if (this.instance === null) return null;
     const { replica, storage } = this.instance;
-    const { isCorrupt, configuration, accepted } = replica.paxos;
+    const { isCorrupt, configuration, accepted } = replica.paxos.status;
     // A log that is corrupt or incomplete may end before the configuration that the server knows.
     this.position = await (isCorrupt
       ? positionOf(storage, replica.state.membership?.number ?? 1, null)

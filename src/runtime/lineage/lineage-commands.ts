@@ -256,7 +256,12 @@ async function planOf(lineage: LineageDriver, keep: unknown): Promise<QuorumReco
     return { serverId, answer: first.reply, conflicts: conflicts ?? null, isClone };
   };
   const answers = await Promise.all(peers.map(compare));
-  const plan = planRecovery(note, answers, replica.paxos.configuration.quorums, keep === 'this');
+  const plan = planRecovery(
+    note,
+    answers,
+    replica.paxos.status.configuration.quorums,
+    keep === 'this',
+  );
   const { zxid, timeMs } = replica.state;
   const having = (test: (one: Survivor) => boolean): SideMember[] =>
     heard.filter(({ serverId }) => serverIdsOf(plan.servers.filter(test)).includes(serverId));

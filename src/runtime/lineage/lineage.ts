@@ -234,7 +234,7 @@ export class LineageDriver {
     const inFile = addressesOfAll(servers);
     const addresses = [...new Set([...inFile, ...this.neighbors.addresses])];
     const logged =
-      this.localHistory.instance?.replica.paxos.configuration.quorums.voters.length ?? 0;
+      this.localHistory.instance?.replica.paxos.status.configuration.quorums.voters.length ?? 0;
     // A recovered server adds its peers one by one, so those that are waiting count too.
     const voters = Math.max(logged, 1 + serverIdsOf(this.neighbors.inContact('member')).length);
     const isAtHome = own.hasLeader || !areDisjoint(own.used.current, inFile);
@@ -407,7 +407,7 @@ export class LineageDriver {
     const { hash } = storage.log.tail;
     const { openings } = localHistory.memory;
     const position = await localHistory.refreshPosition();
-    const log = { storage, position, openings, decidedSlot: replica.paxos.storedSlot };
+    const log = { storage, position, openings, decidedSlot: replica.paxos.status.storedSlot };
     const why = await whyToGiveWay(log, record);
     // Until it has stopped, the server may acknowledge a write that the comparison has not seen.
     const isUnchanged = (): boolean => sameBytes(storage.log.tail.hash, hash);

@@ -32,14 +32,16 @@ function roleOf(
   const dropped: string[] = [];
   const ballot = { round: 2, replica: 1 };
   const paxos = {
-    role: replica.isLeading ? 'leader' : 'follower',
-    leaderId,
-    configuration: STANDALONE_CONFIGURATION,
-    ballot,
-    accepted: ballot,
-    promised: ballot,
-    unwrittenShare: 0,
-    canElectSuccessor: () => true,
+    status: {
+      role: replica.isLeading ? 'leader' : 'follower',
+      leaderId,
+      configuration: STANDALONE_CONFIGURATION,
+      ballot,
+      accepted: ballot,
+      promised: ballot,
+      unwrittenShare: 0,
+      canElectSuccessor: () => true,
+    },
   };
   const handOver = () => asked.push(clock.monotonicMs()) > 0;
   const ensemble = { leaderServes: true, readOnlyMode: true, timeouts: DEFAULT_TIMEOUTS };
@@ -136,14 +138,14 @@ it('a server that runs ahead of its disk keeps its clients, and drops them soon 
 
 it('a stalled leader transfers at once when half of its memory for running ahead is used', () => {
   const { clock, asked, paxos } = roleOf({ isLeading: true, heldUpMs: 0, stalledMs: 300 });
-  paxos.unwrittenShare = 0.5;
+  paxos.status.unwrittenShare = 0.5;
   clock.advance(100);
   expect(asked).toHaveLength(1);
 });
 
 it('a stalled leader keeps leading if the election would need its promise', () => {
   const { clock, asked, paxos } = roleOf({ isLeading: true, heldUpMs: 0, stalledMs: 5_000 });
-  paxos.canElectSuccessor = () => false;
+  paxos.status.canElectSuccessor = () => false;
   clock.advance(5_000);
   expect(asked).toEqual([]);
 });
@@ -251,19 +253,19 @@ it('a server with a full disk serves read-only clients while there is no leader'
 it("a follower that hears a leader does not serve until it has accepted that leader's log", () => {
   const { role, paxos } = roleOf({ isLeading: false, heldUpMs: 0 });
   expect(serviceOf(role).servesReads).toBe(true);
-  paxos.accepted = { round: 1, replica: 3 };
+  paxos.status.accepted = { round: 1, replica: 3 };
   expect(serviceOf(role).servesReads).toBe(false);
 });
 
 it('a follower has no leader while a stalled disk holds its promise of a later ballot', () => {
   const replica = { isLeading: false, heldUpMs: 0, waitedMs: 0 };
   const { role, paxos } = roleOf(replica);
-  paxos.promised = { round: 3, replica: 1 };
+  paxos.status.promised = { round: 3, replica: 1 };
   // A transfer of leadership looks like this for a moment.
   expect(serviceOf(role).acceptsSessions).toBe(true);
   replica.waitedMs = 5_000;
   expect(serviceOf(role).acceptsSessions).toBe(false);
-  paxos.promised = paxos.ballot;
+  paxos.status.promised = paxos.status.ballot;
   expect(serviceOf(role).acceptsSessions).toBe(true);
 });
 
@@ -271,7 +273,7 @@ it('after a long election, a server is not ready until it can send to the new le
   const replica = { isLeading: false, heldUpMs: 0, reachesLeader: true };
   const { role, clock, paxos } = roleOf(replica, null);
   clock.advance(DEFAULT_TIMEOUTS.leaderUnreachableMs);
-  paxos.leaderId = 3;
+  paxos.status.leaderId = 3;
   Object.assign(replica, { hasLeader: true, reachesLeader: false });
   clock.advance(100);
   expect(role.isolation?.isLeaderUnreachable).toBe(true);

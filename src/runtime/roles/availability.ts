@@ -81,7 +81,7 @@ export class EnsembleAvailability implements Availability {
     this.options = options;
     const { writeDelayMs, syncLimitMs } = options.ensemble.timeouts;
     this.lag = new LagMonitor({
-      lastSlot: () => options.replica.paxos.lastSlot,
+      lastSlot: () => options.replica.paxos.status.lastSlot,
       leaderDecidedSlot: () => options.leaderDecidedSlot?.() ?? 0,
       awaitsSnapshot: () => options.awaitsSnapshot?.() === true,
       lagMs: () => options.replica.liveness.lag.lagMs,
@@ -94,8 +94,10 @@ export class EnsembleAvailability implements Availability {
   get mode(): ServerMode {
     const { replica, ensemble } = this.options;
     if (this.readOnly) return 'read-only';
-    if (replica.paxos.role === 'leader') return 'leader';
-    return isVoterIn(replica.paxos.configuration, ensemble.serverId) ? 'follower' : 'observer';
+    if (replica.paxos.status.role === 'leader') return 'leader';
+    return isVoterIn(replica.paxos.status.configuration, ensemble.serverId)
+      ? 'follower'
+      : 'observer';
   }
 
   get facts(): ReplicationFacts {
@@ -103,13 +105,13 @@ export class EnsembleAvailability implements Availability {
     const { paxos } = replica;
     const willFollow = this.startWaitState === 'hears-leader';
     return {
-      isVoter: isVoterIn(paxos.configuration, ensemble.serverId),
+      isVoter: isVoterIn(paxos.status.configuration, ensemble.serverId),
       hasLeader: willFollow || (replica.hasLeader && !this.isStuckInElection),
       hasLeadersLog: !willFollow && this.hasLeadersLog,
       lagMs: Math.round(replica.liveness.lag.lagMs),
       reachesLeader: !this.isLeaderUnreachable,
       isReadOnly: this.readOnly,
-      leavesClientsToFollowers: !ensemble.leaderServes && paxos.role === 'leader',
+      leavesClientsToFollowers: !ensemble.leaderServes && paxos.status.role === 'leader',
       canApply: !disk.refusesClients,
     };
   }
@@ -158,7 +160,7 @@ export class EnsembleAvailability implements Availability {
    */
   private get isStuckInElection(): boolean {
     const { replica, disk, isDynamic } = this.options;
-    const { promised, ballot } = replica.paxos;
+    const { promised, ballot } = replica.paxos.status;
     return isDynamic !== true && disk.isBlocked && compareBallots(promised, ballot) > 0;
   }
 
@@ -166,7 +168,9 @@ export class EnsembleAvailability implements Availability {
   private get hasLeadersLog(): boolean {
     const { paxos } = this.options.replica;
     if (this.lag.isBehind) return false;
-    return this.options.isDynamic === true || sameBallot(paxos.accepted, paxos.ballot);
+    return (
+      this.options.isDynamic === true || sameBallot(paxos.status.accepted, paxos.status.ballot)
+    );
   }
 
   start(drop: Drop, service: () => ServiceState): void {
@@ -193,7 +197,7 @@ export class EnsembleAvailability implements Availability {
   private get mayRefuseClients(): boolean {
     const { ensemble, replica, disk, isContested } = this.options;
     if (this.refusing || disk.refusesClients || isContested?.() === true) return true;
-    return !ensemble.leaderServes && replica.paxos.role === 'leader';
+    return !ensemble.leaderServes && replica.paxos.status.role === 'leader';
   }
 
   private checkLag(): void {
@@ -253,17 +257,20 @@ export class EnsembleAvailability implements Availability {
     this.unreachableChecks = reachesLeader() ? 0 : this.unreachableChecks + 1;
     if (this.unreachableChecks !== this.checksBeforeUnreachable) return;
     const message = 'leader unreachable: rejecting new clients';
-    logger.warn({ leader: replica.paxos.leaderId }, message);
+    logger.warn({ leader: replica.paxos.status.leaderId }, message);
   }
 
   private checkLeader(drop: Drop): void {
     const { clock, ensemble, tickTimeMs, logger, replica } = this.options;
     const { startWaitState } = this;
-    if (replica.paxos.leaderId !== null || startWaitState === 'hears-leader') {
+    if (replica.paxos.status.leaderId !== null || startWaitState === 'hears-leader') {
       this.lostLeaderMs = null;
       if (!this.readOnly) return;
       this.readOnly = false;
-      logger.info({ leader: replica.paxos.leaderId }, 'leader available: leaving read-only mode');
+      logger.info(
+        { leader: replica.paxos.status.leaderId },
+        'leader available: leaving read-only mode',
+      );
       drop('read-only');
       return;
     }

@@ -22,7 +22,7 @@ export class CatchUpReceiver implements FetchTarget {
   }
 
   get learnFrom(): Anchor {
-    return this.replica?.paxos.learnFrom ?? { slot: 0, hash: GENESIS_HASH };
+    return this.replica?.paxos.status.learnFrom ?? { slot: 0, hash: GENESIS_HASH };
   }
 
   /** An empty server has none. It receives slot 1 when it joins. */
@@ -31,7 +31,7 @@ export class CatchUpReceiver implements FetchTarget {
   }
 
   get awaitsSnapshot(): boolean {
-    return this.incomingSlot > (this.replica?.paxos.decidedSlot ?? 0);
+    return this.incomingSlot > (this.replica?.paxos.status.decidedSlot ?? 0);
   }
 
   get hasDiskBacklog(): boolean {
@@ -49,7 +49,7 @@ export class CatchUpReceiver implements FetchTarget {
     const { storage, restartFromSnapshot, mayRestart } = this.options;
     if (!mayRestart()) return null;
     const { slot, hash } = announced;
-    if (slot <= (this.replica?.paxos.decidedSlot ?? 0)) return null;
+    if (slot <= (this.replica?.paxos.status.decidedSlot ?? 0)) return null;
     // If the local log matches, keep it: entries after this slot may have been acknowledged.
     if (this.replica?.learn({ slot, hash }, [], hash) === true) return null;
     const install = await storage.beginInstall(announced);

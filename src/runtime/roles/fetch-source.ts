@@ -19,7 +19,7 @@ export function fetchSource(
     historyBytes: options.historyBytes,
     beginning: { slot: 0, hash: GENESIS_HASH },
     get decidedSlot() {
-      return replica.paxos.storedSlot;
+      return replica.paxos.status.storedSlot;
     },
     readLog: (fromSlot, maxBytes) => storage.readLog(fromSlot, maxBytes),
     logBytes: (fromSlot, toSlot) => logBytesBetween(storage.log, fromSlot, toSlot),

@@ -83,7 +83,7 @@ export class KnownPeers {
   /** False while old entries are applied, whose membership may lack the current members. */
   get hasCurrentMembership(): boolean {
     const reached = this.options.membership()?.number ?? 0;
-    return reached >= (this.replica?.paxos.configuration.id ?? 0);
+    return reached >= (this.replica?.paxos.status.configuration.id ?? 0);
   }
 
   canElect({ paxos }: Replica, withSelf = true): boolean {
@@ -93,7 +93,7 @@ export class KnownPeers {
         this.parts.peers.isConnected(serverId) && this.admission.gate.counts(serverId),
     );
     const ids = [...(withSelf ? [role] : []), ...reached].map(({ serverId }) => serverId);
-    return new Quorums(paxos.configuration.quorums).isElectionQuorum(new Set(ids));
+    return new Quorums(paxos.status.configuration.quorums).isElectionQuorum(new Set(ids));
   }
 
   /**

@@ -102,12 +102,12 @@ export class MemberAdmission {
     const { gate, running, election } = this;
     const paxos = running?.replica.paxos;
     const votes = (id: number): boolean =>
-      paxos !== undefined && isVoterIn(paxos.configuration, id);
+      paxos !== undefined && isVoterIn(paxos.status.configuration, id);
     const found = gate.status;
     return {
       ...found,
       unlistedBy: votes(this.options.role.serverId) ? found.unlistedBy.filter(votes) : [],
-      isRolledBack: paxos?.isRolledBack === true,
+      isRolledBack: paxos?.status.isRolledBack === true,
       awaited: election?.awaited ?? [],
       serverAhead: election?.serverAhead ?? null,
       trustsLog: this.options.role.peerNotes.trustsLog,
@@ -116,7 +116,7 @@ export class MemberAdmission {
 
   get startWaitState(): StartWaitState | null {
     const replica = this.running?.replica;
-    if (replica === undefined || replica.paxos.leaderId !== null) return null;
+    if (replica === undefined || replica.paxos.status.leaderId !== null) return null;
     const { role, canElect } = this.options;
     const awaitsAnswers = this.election?.awaited != null && !role.startWait.isOver;
     if (!this.abstains && !awaitsAnswers && !role.lineage.isLooking) return null;
@@ -153,14 +153,14 @@ export class MemberAdmission {
     const { replica, startedMs } = this.running;
     const isSettled =
       replica.hasLeader &&
-      replica.paxos.configuration === this.settledIn &&
+      replica.paxos.status.configuration === this.settledIn &&
       !this.options.role.lineage.holdsElections;
     if (!isSettled) this.reviewElection(replica, startedMs);
     if (replica.isLeading && !this.wasLeading) this.addressBook.review(true);
     this.wasLeading = replica.isLeading;
     // After a fetch, the log of an idle leader has no further entry that would reach `decided`.
     if (this.hasNotedUse || !replica.hasLeader || replica.isLeading) return;
-    const { ballot, watermark } = replica.paxos;
+    const { ballot, watermark } = replica.paxos.status;
     if (watermark !== null && sameBallot(watermark.accepted, ballot))
       this.options.role.startState.noteAccepted(ballot);
   }
@@ -184,7 +184,7 @@ export class MemberAdmission {
     // The leader is at a listed address, and its log continues this one.
     const replica = this.running?.replica;
     if (this.hasNotedUse || !replica?.hasLeader) return;
-    const { ballot, accepted } = replica.paxos;
+    const { ballot, accepted } = replica.paxos.status;
     this.hasNotedUse = sameBallot(ballot, accepted) && entries.at(-1)?.round === ballot.round;
     if (!this.hasNotedUse) return;
     this.addressBook.noteUse();
@@ -202,7 +202,8 @@ export class MemberAdmission {
   isForeignTo(addresses: readonly string[] | null): boolean {
     const { serverId, peerNotes } = this.options.role;
     // A released version names none. After a move, its vote for the first entry may need a fetch.
-    if (addresses === null && this.running?.replica.paxos.leaderId === serverId) return false;
+    if (addresses === null && this.running?.replica.paxos.status.leaderId === serverId)
+      return false;
     return this.addressBook.isForeign(
       serverId,
       peerNotes.used,
@@ -215,7 +216,7 @@ export class MemberAdmission {
     if (this.running === null) return null;
     const { role, storage } = this.options;
     const { history } = this.running;
-    const { storedSlot } = history.paxos;
+    const { storedSlot } = history.paxos.status;
     const theirs = await role.peerPoll.historyAt(
       { serverId, address },
       storage.identity.clusterId,
@@ -240,7 +241,7 @@ export class MemberAdmission {
     const { serverId, peerPoll, peerNotes } = role;
     const facts = {
       serverId,
-      configuration: replica.paxos.configuration,
+      configuration: replica.paxos.status.configuration,
       listed: role.initialConfiguration.quorums,
       knownVoters: peerNotes.knownVoters,
       clusterId: storage.identity.clusterId,
@@ -284,7 +285,7 @@ export class MemberAdmission {
     const { io, role } = this.options;
     const { file } = role.config;
     if (file === undefined || io.readServerLines === undefined || this.isReading) return;
-    const { voters } = paxos.configuration.quorums;
+    const { voters } = paxos.status.configuration.quorums;
     if (voters.every(({ id }) => id === role.serverId || this.gate.counts(id))) return;
     this.isReading = true;
     // An unreadable or half-written file is no reason to forget the addresses.
@@ -304,7 +305,7 @@ export class MemberAdmission {
     const leader = this.gate.conflictingLeader;
     if (leader === null || replica.hasLeader || canElect(replica) || !mayRestart()) return;
     if (this.startWaitState !== null) return;
-    const { decidedSlot } = replica.paxos;
+    const { decidedSlot } = replica.paxos.status;
     const cause = {
       reason: CONFLICTING,
       detail: `decided up to slot ${decidedSlot}; server ${leader} leads with a conflicting log`,

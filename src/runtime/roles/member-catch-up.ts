@@ -32,7 +32,7 @@ export class MemberCatchUp {
       hello: { clusterId, serverId, identity, line, process },
       prefersSnapshot: options.prefersSnapshot,
       keepsHistory: () => this.target.keepsHistory,
-      leaderDecidedSlot: () => known.replica?.paxos.leaderDecidedSlot ?? 0,
+      leaderDecidedSlot: () => known.replica?.paxos.status.leaderDecidedSlot ?? 0,
       isUrgent: () => this.isNeededForQuorum(),
       hold: role.logHold,
       peers: () => this.allowedSources(),
@@ -48,10 +48,11 @@ export class MemberCatchUp {
    */
   fetchIfStuck(replica: Replica): void {
     const { paxos, hasLeader } = replica;
-    const isFollowing = hasLeader && sameBallot(paxos.accepted, paxos.ballot);
+    const isFollowing = hasLeader && sameBallot(paxos.status.accepted, paxos.status.ballot);
     this.checksWithoutSync = isFollowing ? 0 : this.checksWithoutSync + 1;
     const isStranded = !hasLeader && this.lacksQuorum(replica);
-    if (isStranded || this.checksWithoutSync > 1) this.fetcher.start(paxos.leaderId ?? ANY_PEER);
+    if (isStranded || this.checksWithoutSync > 1)
+      this.fetcher.start(paxos.status.leaderId ?? ANY_PEER);
   }
 
   /** None while fetched entries would hide a rollback. */

@@ -61,7 +61,7 @@ export class MemberLeadership implements VoterDisks {
 
   private get priority(): number {
     const { role, replica } = this.options;
-    const { quorums } = replica.paxos.configuration;
+    const { quorums } = replica.paxos.status.configuration;
     return role.config.leaderPriority ?? defaultPriority(quorums, role.serverId);
   }
 
@@ -74,14 +74,14 @@ export class MemberLeadership implements VoterDisks {
   }
 
   get isQuorumFull(): boolean {
-    return isQuorumFull(this.options.replica.paxos.configuration.quorums, this.spaceOf);
+    return isQuorumFull(this.options.replica.paxos.status.configuration.quorums, this.spaceOf);
   }
 
   get successorWithSpace(): number | null {
     const { replica, storage } = this.options;
     // A promise would wait behind an append that has no space.
     const canPromise = !storage.log.isExhausted;
-    return successorWithSpace(replica.paxos, (id) => this.candidacyOf(id), canPromise);
+    return successorWithSpace(replica.paxos.status, (id) => this.candidacyOf(id), canPromise);
   }
 
   stop(): void {
@@ -100,7 +100,7 @@ export class MemberLeadership implements VoterDisks {
   private candidacyOf(id: number): Candidacy {
     const { role, replica, reportedBy, peers } = this.options;
     if (id === role.serverId) return this.own;
-    const priority = defaultPriority(replica.paxos.configuration.quorums, id);
+    const priority = defaultPriority(replica.paxos.status.configuration.quorums, id);
     return reportedBy(id) ?? { priority, isHealthy: peers.hasDiskSpace(id) };
   }
 }

@@ -89,7 +89,7 @@ export class MemberPeering implements Peering {
       gate: this.admission.gate,
       onCaller: (hello, isHere) => this.known.onConnection(hello, isHere),
       fetch: (from) => this.fetcher.start(from),
-      extraMs: () => (this.replica?.paxos.extraTicks ?? 0) * TICK_MS,
+      extraMs: () => (this.replica?.paxos.status.extraTicks ?? 0) * TICK_MS,
       seenAt: (member) => this.known.seenAt(member),
       levelLimit: () => Math.min(options.levelMax, this.observers.levelLimit.value),
       hasDiskSpace: () => storage.log.hasDiskSpace,
@@ -117,13 +117,13 @@ export class MemberPeering implements Peering {
   }
 
   get reachesLeader(): boolean {
-    const leader = this.replica?.paxos.leaderId ?? null;
+    const leader = this.replica?.paxos.status.leaderId ?? null;
     const isSelf = leader === this.options.role.config.serverId;
     return leader === null || isSelf || this.peers.reaches(leader);
   }
 
   get isLeaderOverdue(): boolean {
-    return this.replica?.paxos.isOverdue === true;
+    return this.replica?.paxos.status.isOverdue === true;
   }
 
   get startWaitState(): StartWaitState | null {
@@ -135,18 +135,19 @@ export class MemberPeering implements Peering {
   }
 
   get leaderDecidedSlot(): number {
-    return this.replica?.paxos.leaderDecidedSlot ?? 0;
+    return this.replica?.paxos.status.leaderDecidedSlot ?? 0;
   }
 
   get isBackedOff(): boolean {
     return (
-      this.replica?.paxos.isBackedOff === true || this.options.role.peerIo.timeouts.isBackedOff
+      this.replica?.paxos.status.isBackedOff === true ||
+      this.options.role.peerIo.timeouts.isBackedOff
     );
   }
 
   get slowConditions(): Condition[] {
     const conditions = [...this.slowness.conditions, ...this.unsteady.conditions];
-    const extraMs = (this.replica?.paxos.extraTicks ?? 0) * TICK_MS;
+    const extraMs = (this.replica?.paxos.status.extraTicks ?? 0) * TICK_MS;
     if (extraMs < NOTABLE_EXTRA_MS) return conditions;
     const timeoutMs = this.options.role.config.timeouts.election.normalMs + extraMs;
     return [...conditions, { code: 'slow-peers', detail: `election timeout ${timeoutMs} ms` }];
@@ -186,7 +187,7 @@ export class MemberPeering implements Peering {
 
   /** True if another server leads and has disk space. */
   get leaderHasDiskSpace(): boolean {
-    const leader = this.replica?.paxos.leaderId ?? null;
+    const leader = this.replica?.paxos.status.leaderId ?? null;
     return leader !== null && this.peers.hasDiskSpace(leader);
   }
 
@@ -230,11 +231,11 @@ export class MemberPeering implements Peering {
     this.admission.tick();
     this.slowness.tick(ticks);
     this.peers.noteArrivals((id, { arriving }) => this.slowness.noteArriving(id, arriving));
-    const { leaderId } = replica.paxos;
+    const { leaderId } = replica.paxos.status;
     if (leaderId !== null && this.peers.isReceivingLongFrame(leaderId))
       this.known.gossip?.driver?.noteReceiving();
     replica.tick(stalledMs);
-    this.unsteady.tick(replica.paxos, this.peers);
+    this.unsteady.tick(replica.paxos.status, this.peers);
   }
 
   private leaveSlowLinks({ syncLimitMs }: Timeouts): void {

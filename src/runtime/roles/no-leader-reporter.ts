@@ -44,7 +44,8 @@ export class NoLeaderReporter {
       .others()
       .filter(
         ({ serverId }) =>
-          isVoterIn(replica.paxos.configuration, serverId) && !this.peering.isConnected(serverId),
+          isVoterIn(replica.paxos.status.configuration, serverId) &&
+          !this.peering.isConnected(serverId),
       );
     const lines = missing.map(({ serverId, addresses }) => [serverId, addresses.map(addressText)]);
     const notReached: unknown = Object.fromEntries(lines);
@@ -69,10 +70,10 @@ export class NoLeaderReporter {
       this.peering.known.others().flatMap((member) => (test(member) ? [member.serverId] : []));
     return diagnose({
       serverId,
-      quorums: replica.paxos.configuration.quorums,
+      quorums: replica.paxos.status.configuration.quorums,
       reached: idsOf(({ serverId: id }) => this.peering.isMember(id)),
       unresolved: idsOf(({ addresses }) => addresses.some(({ host }) => unresolvedHosts.has(host))),
-      isCorrupt: replica.paxos.isCorrupt,
+      isCorrupt: replica.paxos.status.isCorrupt,
       admission: admission.status,
     });
   }

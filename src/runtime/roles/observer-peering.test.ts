@@ -47,9 +47,10 @@ function observer(
     hasDiskBacklog: false,
     timer: { start: () => () => {} },
     reportTouches: () => {},
-    paxos: { learnFrom: { slot: 0 } },
+    paxos: { status: { learnFrom: { slot: 0 } } },
     learn: ({ slot }: Anchor, entries: readonly unknown[]) => {
-      if (slot === replica.paxos.learnFrom.slot) replica.paxos.learnFrom.slot += entries.length;
+      if (slot === replica.paxos.status.learnFrom.slot)
+        replica.paxos.status.learnFrom.slot += entries.length;
     },
   };
   const core = { size: 2, anchor: { slot: 0 } };
@@ -66,13 +67,13 @@ function observer(
 it('an observer with a disk backlog ignores gossip entries until its voter has filled the gap', () => {
   const { peering, replica, deliver } = observer();
   deliver();
-  expect([replica.paxos.learnFrom.slot, peering.hasTree]).toEqual([1, true]);
+  expect([replica.paxos.status.learnFrom.slot, peering.hasTree]).toEqual([1, true]);
   replica.hasDiskBacklog = true;
   deliver();
   replica.hasDiskBacklog = false;
   deliver();
-  expect([replica.paxos.learnFrom.slot, peering.hasTree]).toEqual([1, false]);
-  replica.paxos.learnFrom.slot = 3;
+  expect([replica.paxos.status.learnFrom.slot, peering.hasTree]).toEqual([1, false]);
+  replica.paxos.status.learnFrom.slot = 3;
   expect(peering.hasTree).toBe(true);
 });
 

@@ -1,13 +1,13 @@
 import type { PeerConnections } from '../../cluster/transport/peers.ts';
 import { RESET_INTERVAL_MS } from '../../config/timeouts.ts';
-import type { Paxos } from '../../paxos/paxos.ts';
+import type { PaxosStatus } from '../../paxos/status.ts';
 import { TICK_MS } from '../../replica/consensus-timer.ts';
 import type { Condition } from '../../server/service/state.ts';
 
 /** A restart is one silence, and a snapshot that it then installs is another. */
 const SILENCES_MIN = 3;
 
-type Leading = Pick<Paxos, 'role' | 'isOverdue' | 'progress'>;
+type Leading = Pick<PaxosStatus, 'role' | 'isOverdue' | 'progress'>;
 
 /**
  * Names the followers that keep falling silent. Only a leader can tell, and only while another

@@ -47,7 +47,7 @@ export class WritePrecheck implements Precheck {
     }
     if (this.phase === 'awaitsWrites' && caller.pending.count === 0) {
       const { replica } = caller.context;
-      this.phase = replica.paxos.isAlone ? 'current' : 'awaitsIndex';
+      this.phase = replica.paxos.status.isAlone ? 'current' : 'awaitsIndex';
       if (this.phase === 'awaitsIndex') replica.requestBarrier(caller, PRECHECK_BARRIER);
     }
     if (this.phase === 'current') return null;

@@ -164,8 +164,8 @@ export const CONSENSUS_BUGS: readonly PlantedBug[] = [
     edits: [
       edit(
         'runtime/roles/fetch-source.ts',
-        'return replica.paxos.storedSlot;',
-        'return replica.paxos.decidedSlot;',
+        'return replica.paxos.status.storedSlot;',
+        'return replica.paxos.status.decidedSlot;',
       ),
     ],
     focus: {
@@ -187,8 +187,8 @@ export const CONSENSUS_BUGS: readonly PlantedBug[] = [
       // Entries that only a deposed leader accepted hide the first slots that its peers decided.
       edit(
         'replica/leadership.ts',
-        'const slot = this.paxos.readIndex;',
-        'const slot = this.paxos.decidedSlot;',
+        'const slot = this.paxos.status.readIndex;',
+        'const slot = this.paxos.status.decidedSlot;',
       ),
     ],
     focus: {
@@ -224,7 +224,7 @@ export const CONSENSUS_BUGS: readonly PlantedBug[] = [
       ),
       edit(
         'replica/pipeline/proposer.ts',
-        'if (pendingReconfig === null || state.slot < paxos.lastSlot) return false;',
+        'if (pendingReconfig === null || state.slot < paxos.status.lastSlot) return false;',
         'if (pendingReconfig === null) return false;',
       ),
     ],

@@ -38,7 +38,7 @@ function onlyReturnPaths(isOnItsSide: string): Edit[] {
 
   private get isSplit(): boolean {
     const nowMs = this.clock.monotonicMs();
-    if (nowMs < 3_000) this.firstLeader = this.paxos.leaderId;
+    if (nowMs < 3_000) this.firstLeader = this.paxos.status.leaderId;
     return nowMs >= 3_000 && nowMs < 7_000;
   }
 
@@ -112,8 +112,8 @@ export const SESSION_BUGS: readonly PlantedBug[] = [
       ),
       edit(
         'replica/leader-tracker.ts',
-        'return paxos.isOpen && leadership.hasBegun;',
-        'return paxos.isOpen;',
+        'return paxos.status.isOpen && leadership.hasBegun;',
+        'return paxos.status.isOpen;',
       ),
     ],
     // With five voters, there is a quorum without the new leader and its slow disk. Timeouts are
@@ -196,7 +196,9 @@ export const SESSION_BUGS: readonly PlantedBug[] = [
     name: 'an endorsed report is confirmed although its sender and the leader are no quorum',
     layer,
     breaks: 'no client trusts an expired session',
-    edits: [edit('replica/sessions/confirmations.ts', ' && paxos.decidesWith(report.peer)', '')],
+    edits: [
+      edit('replica/sessions/confirmations.ts', ' && paxos.status.decidesWith(report.peer)', ''),
+    ],
     faultEdits: LEADER_WITH_ONE_FOLLOWER,
     focus: { ...CUT_OFF, servers: 5, safetyMs: 8_000, faults: [] },
   },

@@ -147,7 +147,7 @@ export class LineageServer {
   private instance(): LineageInstance {
     const { ensemble, log } = this;
     const voters = (): unknown[] => Array.from({ length: ensemble.voters });
-    const paxos = withGetters(
+    const status = withGetters(
       { accepted: BALLOT, isCorrupt: false, isRolledBack: false },
       {
         storedSlot: () => log.length,
@@ -159,7 +159,7 @@ export class LineageServer {
     const admissionStatus = { conflicts: [], trustsLog: false };
     const peering = { admissionStatus, configuredOthers: () => [], isMember: () => false };
     return {
-      replica: withGetters({ paxos, state }, { hasLeader: () => ensemble.hasLeader }),
+      replica: withGetters({ paxos: { status }, state }, { hasLeader: () => ensemble.hasLeader }),
       storage: { log: withGetters({}, { tail: () => log.at(-1) }), readLog },
       peering: withGetters(peering, { hasQuorum: () => ensemble.hasQuorum() }),
       startOver: async (request: StartOverRequest): Promise<void> => {

@@ -56,7 +56,7 @@ export class QuorumsReplay extends Replay {
 
   /** What `PeerAdmission` does before it passes on a message from a new process. */
   private meet(peer: ModelServer): void {
-    if (this.unaware.delete(peer)) peer.paxos.count(this.servers[0].id, true);
+    if (this.unaware.delete(peer)) peer.paxos.setCounted(this.servers[0].id, true);
   }
 
   private campaign(candidate: ModelServer, ballot: number): void {

@@ -58,13 +58,13 @@ export class Replay {
     reconfigure: ({ paxos }) => {
       const writer = new Writer();
       beginStopSign(writer, configurationOf(2, [1, 2, 4]));
-      if (paxos.isOpen) paxos.propose(EntryKind.configuration, writer.written());
+      if (paxos.status.isOpen) paxos.propose(EntryKind.configuration, writer.written());
     },
     send: (leader, follower) => {
       // One heartbeat finds the follower, and the next ones the entries that were lost.
       for (let i = 0; i < 3; i++) this.heartbeat(leader, [follower], LOG);
       const { paxos, startState } = follower;
-      if (paxos.leaderId === leader.id) startState.noteAccepted(paxos.accepted);
+      if (paxos.status.leaderId === leader.id) startState.noteAccepted(paxos.status.accepted);
     },
     chunk: (leader, follower) => this.deliver(this.logFor(leader, follower).slice(0, 1)),
     delay: (leader, follower) => {
@@ -80,13 +80,14 @@ export class Replay {
     fetch: (server, source) => server.fetch(source),
     read: (leader, follower) => this.read(leader, follower),
     ask: ({ paxos }) => {
-      const ballot = paxos.accepted;
-      if (paxos.endorses(ballot)) this.asked = { ballot, decided: this.history.length };
+      const ballot = paxos.status.accepted;
+      if (paxos.status.endorses(ballot)) this.asked = { ballot, decided: this.history.length };
     },
     answer: ({ paxos }, follower) => {
       const { asked } = this;
-      if (asked === null || !paxos.isOpen || !sameBallot(paxos.ballot, asked.ballot)) return;
-      if (paxos.decidesWith(follower.id) && paxos.readIndex < asked.decided)
+      if (asked === null || !paxos.status.isOpen || !sameBallot(paxos.status.ballot, asked.ballot))
+        return;
+      if (paxos.status.decidesWith(follower.id) && paxos.status.readIndex < asked.decided)
         this.violated.add('FRESH_READS');
     },
     restart: (server) => this.restart(server),
@@ -94,7 +95,7 @@ export class Replay {
       this.restoreVolume = server.copyVolume();
     },
     report: ({ id, paxos }, peer) => {
-      peer.rollbacks.onReport(id, IDENTITY, { watermark: paxos.watermark } as PeerReport);
+      peer.rollbacks.onReport(id, IDENTITY, { watermark: paxos.status.watermark } as PeerReport);
     },
     restore: (server, reachable) => {
       this.restoreVolume();
@@ -135,15 +136,15 @@ export class Replay {
     const insides = candidate.paxos as unknown as { election: Election; stepDown(): void };
     const { election } = insides;
     // A leader that has decided a stop-sign is already campaigning.
-    const { promised: own } = candidate.paxos;
-    const isOutbid = voters.some(({ paxos }) => compareBallots(paxos.promised, own) > 0);
+    const { promised: own } = candidate.paxos.status;
+    const isOutbid = voters.some(({ paxos }) => compareBallots(paxos.status.promised, own) > 0);
     if (election.phase !== 'preparing' || isOutbid) {
       insides.stepDown();
       election.start();
       this.exchange(({ message }) => message.type === 'preVote');
       // The voters still hear their leader. The model has no timers, so their refusal is ignored.
       for (const { paxos } of voters) {
-        const { promised, configuration } = paxos;
+        const { promised, configuration } = paxos.status;
         const reply = { ballot: promised, configurationId: configuration.id, promised };
         election.onPreVoteReply(0, {
           type: 'preVoteReply',
@@ -159,17 +160,17 @@ export class Replay {
 
   private propose({ paxos }: ModelServer): void {
     const body = Uint8Array.of(++this.proposals);
-    if (paxos.wantsOpening) paxos.propose(EntryKind.opening, body);
-    else if (paxos.isOpen) paxos.propose(EntryKind.batch, body);
+    if (paxos.status.wantsOpening) paxos.propose(EntryKind.opening, body);
+    else if (paxos.status.isOpen) paxos.propose(EntryKind.batch, body);
   }
 
   private read(leader: ModelServer, follower: ModelServer): void {
     const { paxos } = leader;
-    if (!paxos.isOpen) return;
-    const isStale = paxos.readIndex < this.history.length;
+    if (!paxos.status.isOpen) return;
+    const isStale = paxos.status.readIndex < this.history.length;
     const probe = paxos.confirm();
     this.heartbeat(leader, [follower], ['heartbeat', 'heartbeatReply']);
-    if (isStale && paxos.confirmedProbe >= probe) this.violated.add('FRESH_READS');
+    if (isStale && paxos.status.confirmedProbe >= probe) this.violated.add('FRESH_READS');
   }
 
   /** The chunks of the leader's log, which are not delivered yet. */
@@ -182,9 +183,9 @@ export class Replay {
   private restart(server: ModelServer): void {
     server.start();
     for (const peer of this.servers.filter((one) => one !== server)) {
-      peer.paxos.count(server.id, true);
+      peer.paxos.setCounted(server.id, true);
       // The welcome of a peer that remembers something is a step by itself.
-      server.paxos.count(peer.id, peer.rollbacks.rememberedOf(server.id, IDENTITY) === null);
+      server.paxos.setCounted(peer.id, peer.rollbacks.rememberedOf(server.id, IDENTITY) === null);
     }
     this.holdWhileAwaiting(server);
   }
@@ -193,11 +194,11 @@ export class Replay {
   private welcome(server: ModelServer, peer: ModelServer): void {
     const { paxos, rollbacks, startState } = server;
     const remembered = peer.rollbacks.rememberedOf(server.id, IDENTITY);
-    const had = startState.stateFor(peer.id) ?? paxos.extent;
+    const had = startState.stateFor(peer.id) ?? paxos.status.extent;
     if (remembered !== null && rollbacks.isClaim(remembered, had))
       rollbacks.believe(peer.id, remembered, had);
     else void startState.confirm(peer.id);
-    paxos.count(peer.id, true);
+    paxos.setCounted(peer.id, true);
     if (this.awaited === peer) this.awaited = null;
     this.holdWhileAwaiting(server);
   }
@@ -215,7 +216,7 @@ export class Replay {
   protected deliver(packets: readonly Packet[]): void {
     for (const { from, to, message } of packets) {
       to.paxos.receive(from.id, message);
-      if (message.type === 'behind' && to.paxos.leaderId === from.id) to.fetch(from);
+      if (message.type === 'behind' && to.paxos.status.leaderId === from.id) to.fetch(from);
     }
   }
 

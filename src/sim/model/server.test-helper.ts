@@ -59,7 +59,7 @@ export class ModelServer {
     this.paxos = paxos;
     this.rollbacks = new RollbackDetector({ paxos, peerNotes, logger, forceSync: true });
     this.startState = new StartupWatermarks(() => peerNotes);
-    this.startState.begin(paxos.extent);
+    this.startState.begin(paxos.status.extent);
   }
 
   /** Copies the volume. The result puts the copy back. */
@@ -80,7 +80,7 @@ export class ModelServer {
       const output = paxos.drain();
       outputs.push(output);
       storage.queue.push(...output.writes);
-      storage.decidedHint = paxos.storedSlot;
+      storage.decidedHint = paxos.status.storedSlot;
       if (this.isDiskSlow || storage.queue.length === 0) return outputs;
       while (storage.queue.length > 0) {
         storage.complete();
@@ -90,8 +90,8 @@ export class ModelServer {
   }
 
   fetch(source: ModelServer): void {
-    const after = this.paxos.learnFrom;
-    const count = Math.max(0, source.paxos.storedSlot - after.slot);
+    const after = this.paxos.status.learnFrom;
+    const count = Math.max(0, source.paxos.status.storedSlot - after.slot);
     const entries = source.storage.behind(after.slot, count);
     this.startState.saveFor([1, 2, 3, 4].filter((id) => id !== this.id));
     this.paxos.learn(after, entries, (entries.at(-1) ?? after).hash);

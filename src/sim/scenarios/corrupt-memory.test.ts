@@ -24,7 +24,7 @@ function corruptAfter(site: EnsembleWithSpares, id: number, checksum: string, ti
 
 async function setUp() {
   const site = await EnsembleWithSpares.formed(1);
-  const leader = paxosOf(site, 1).leaderId!;
+  const leader = paxosOf(site, 1).status.leaderId!;
   const [first = 0, second = 0] = ALL.filter((id) => id !== leader);
   const client = site.client(leader);
   await site.settle(client.exists('/data'));
@@ -41,7 +41,7 @@ it.each([
   "a follower that %s catches up although an entry of %i bytes is corrupt in the leader's memory",
   async (how, bytes) => {
     const site = await EnsembleWithSpares.formed(1);
-    const leader = paxosOf(site, 1).leaderId!;
+    const leader = paxosOf(site, 1).status.leaderId!;
     const [absent = 0, other] = ALL.filter((id) => id !== leader);
     if (how === 'restarts') site.kill(absent);
     else site.network.links.split([`s${absent}`], [`s${leader}`, `s${other}`]);
@@ -54,7 +54,7 @@ it.each([
     if (how === 'restarts') site.run([absent], ALL);
     else site.network.links.heal();
     await site.wait(20);
-    expect(paxosOf(site, absent).decidedSlot).toBe(paxosOf(site, leader).decidedSlot);
+    expect(paxosOf(site, absent).status.decidedSlot).toBe(paxosOf(site, leader).status.decidedSlot);
     await site.logged(WARNING);
     site.kill(other!);
     await site.create(absent, '/later');
@@ -69,7 +69,7 @@ it.each([
   'a leader exits if an entry of %i bytes is corrupted after its %s, and is repaired',
   async (bytes, checksum) => {
     const { site, leader, first, second, client } = await setUp();
-    const decided = paxosOf(site, leader).decidedSlot;
+    const decided = paxosOf(site, leader).status.decidedSlot;
     corruptAfter(site, leader, checksum);
     client.create('/right', new Uint8Array(bytes)).catch(() => {});
     await site.wait(2);
@@ -94,7 +94,9 @@ it('a corrupt entry is not committed from the disk after all servers have crashe
   corruptAfter(site, leader, 'chain');
   client.create('/right').catch(() => {});
   await site.wait(0.3);
-  expect(paxosOf(site, leader).durableSlot).toBeGreaterThan(paxosOf(site, first).lastSlot);
+  expect(paxosOf(site, leader).status.durableSlot).toBeGreaterThan(
+    paxosOf(site, first).status.lastSlot,
+  );
   site.kill(...ALL);
   site.run([leader, first], ALL);
   await site.wait(20);
@@ -109,7 +111,10 @@ it('a follower with faulty memory does not stop a leader that waits for it', asy
   const created = client.create('/right');
   await site.wait(3);
   await site.logged(WARNING);
-  expect([site.errors.get(leader), paxosOf(site, leader).role]).toEqual([undefined, 'leader']);
+  expect([site.errors.get(leader), paxosOf(site, leader).status.role]).toEqual([
+    undefined,
+    'leader',
+  ]);
   site.run([second], ALL);
   await site.settle(created);
   await site.expectTree('data right', leader, second);

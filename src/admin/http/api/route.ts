@@ -67,7 +67,9 @@ export function route<Q, B, R>(
 
 function hasLinearizableReads({ session: { connection } }: HttpCall): boolean {
   const { limits, replica } = connection.context;
-  return limits.linearizableReads && connection.readOnlySession === null && !replica.paxos.isAlone;
+  return (
+    limits.linearizableReads && connection.readOnlySession === null && !replica.paxos.status.isAlone
+  );
 }
 
 function withSync(query: z.ZodType = z.object({})): z.ZodType {
