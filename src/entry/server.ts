@@ -35,7 +35,7 @@ import { IoThreads } from '../io/node/threads/io-threads.ts';
 import { keepWildcardsToIpv4 } from '../io/node/wildcard.ts';
 import { createAuditLog } from '../runtime/audit.ts';
 import { wholeFingerprint } from '../runtime/file-identity.ts';
-import { generateToken, writeLocalAccess } from '../runtime/local-access.ts';
+import { generateToken } from '../runtime/local-access.ts';
 import { type RunningServer, startReplica } from '../runtime/start.ts';
 import { openTransportSecurity } from '../security/transport-security.ts';
 import type { AuditLog } from '../server/audit/audit-log.ts';
@@ -147,8 +147,6 @@ async function startWith(
   const release = (): void => void dnsCache.stop();
   void starting.then(({ done }) => done).then(release, release);
   const server = await starting;
-  const { address, port } = server;
-  await writeLocalAccess(disk, config.dataDir, { address, port, token }, logger);
   await dnsCache.startSaving();
   return server;
 }

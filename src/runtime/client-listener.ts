@@ -1,6 +1,7 @@
 import { createFourLetterWords, type FourLetterWords } from '../admin/four-letter/words.ts';
 import type { ServerStatus } from '../admin/status.ts';
 import type { ServerConfig } from '../config/server-config.ts';
+import type { Disk } from '../io/disk.ts';
 import { ListenerSet } from '../io/listener-set.ts';
 import type { AcceptStream, Stream, StreamHandler } from '../io/network.ts';
 import type { ClientAddress, ServerLine } from '../protocol/server-line.ts';
@@ -129,8 +130,8 @@ export class ClientListener {
   }
 
   /** Tells commands on this machine where the server listens. */
-  async writeLocalAccess(): Promise<void> {
-    const { disk, logger, localToken: token } = this.io;
+  async writeLocalAccess(disk: Disk = this.io.disk): Promise<void> {
+    const { logger, localToken: token } = this.io;
     const { address, port } = this;
     if (token === undefined) return;
     await writeLocalAccess(disk, this.config.dataDir, { address, port, token }, logger);

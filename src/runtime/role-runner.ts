@@ -3,6 +3,7 @@ import { errorOf } from '../base/error-of.ts';
 import type { ServerConfig } from '../config/server-config.ts';
 import type { Recovered } from '../datadir/recover.ts';
 import { sleep } from '../io/clock.ts';
+import type { Disk } from '../io/disk.ts';
 import { isDiskError } from '../io/disk.ts';
 import type { State } from '../state/state.ts';
 import type { Storage } from '../storage/storage.ts';
@@ -43,6 +44,11 @@ export class RoleRunner {
     this.role = role;
     this.host = host;
     this.directory = new DataDirectory(config, io, role);
+  }
+
+  /** For new files, which may take the space of the history. Undefined while storage is closed. */
+  get disk(): Disk | undefined {
+    return this.storage?.disk;
   }
 
   /**

@@ -131,6 +131,7 @@ export class ServerProcess implements RunningServer {
       await started;
       this.io.audit?.start();
       this.closeOnFailure();
+      await this.listener.writeLocalAccess(this.runner?.disk);
     } catch (error) {
       this.status.stop();
       this.stopReloading();
@@ -256,7 +257,7 @@ export class ServerProcess implements RunningServer {
     }
     await this.startRole({ ...this.io, stopped: signal });
     // The change may have moved the file away.
-    await this.listener.writeLocalAccess();
+    await this.listener.writeLocalAccess(this.runner?.disk);
   }
 
   private async shutDown(): Promise<void> {

@@ -40,7 +40,8 @@ interface Surroundings extends SimPlatform {
 }
 
 /** What all servers of a run have in common besides their files. */
-export interface ServerSetup extends Pick<Io, 'openS3' | 'archiveTuning' | 'messageNumberBase'> {
+export interface ServerSetup
+  extends Pick<Io, 'openS3' | 'archiveTuning' | 'messageNumberBase' | 'localToken'> {
   /** The monotonic time at which each process starts. Default: 0. */
   readonly uptimeMs?: number;
   /** The bucket to which a machine's `s3://` URL leads. */

@@ -14,7 +14,7 @@ import { requestCutover } from '../../runtime/seed/preload.ts';
 import { fencePath } from '../../storage/zookeeper-fence.ts';
 import type { Bucket } from '../archive/bucket.ts';
 import { CLIENT_PORT } from '../config.ts';
-import type { SimServer } from '../server.ts';
+import type { ServerSetup, SimServer } from '../server.ts';
 import { PLATFORM, realClient } from '../testbed.test-helper.ts';
 import { type ClientMachine, Testbed } from '../testbed.ts';
 
@@ -25,6 +25,7 @@ interface Options {
   voters?: number;
   observers?: number;
   lines?: readonly string[];
+  setup?: Partial<ServerSetup>;
 }
 
 /** Simulated machines that start on existing data. Throws if two servers ever differ at a slot. */
@@ -47,6 +48,7 @@ export class Migration extends Testbed {
     voters = 3,
     observers = 0,
     lines = ['quoll.takeOver=true'],
+    setup,
   }: Options = {}) {
     super(PLATFORM, { seed });
     this.servers = this.addEnsemble({ size: voters + observers, observers }, (id) => ({
@@ -64,6 +66,7 @@ export class Migration extends Testbed {
         probeWriters: async (path) => this.writersOf(path),
         readServerLines: async () => serverLinesIn(this.fileOf(id)),
         onStatus: (status) => this.statuses.set(id, status),
+        ...setup,
       },
       hooks: { onApplied: (slot, high, low) => this.compare(slot, `${high} ${low}`) },
       onExit: (_, error) => this.errors.set(id, String(error)),

@@ -12,7 +12,10 @@ const VALUE = 'x'.repeat(60_000);
 
 /** Deletes /app, then writes enough for a dozen snapshots. */
 async function afterDelete(lines: readonly string[]) {
-  const bed = new Migration({ lines: ['snapSizeLimitInKb=256', ...lines] });
+  const bed = new Migration({
+    lines: ['snapSizeLimitInKb=256', ...lines],
+    setup: { localToken: 'token' },
+  });
   for (const { disk } of bed.servers) disk.capacityBytes = 100_000_000;
   bed.start();
   const client = bed.client(1);
@@ -110,4 +113,23 @@ it('idle servers give the space to other programs, and refuse no write', async (
   expect(historyBytes()).toEqual([0, 0, 0]);
   await bed.settle(client.setData('/', VALUE));
   expect(bed.count('disk full')).toBe(0);
+});
+
+it('a start at a full quota takes the space for the local token from the history', async () => {
+  const { bed } = await afterDelete([]);
+  const [server] = bed.servers;
+  server.kill();
+  const { disk } = server;
+  const token = '/data/quoll/local-access';
+  const segments = disk.paths().filter((path) => path.endsWith('.qlog'));
+  const oldest = segments.sort()[0] as string;
+  disk.loseEntry(token);
+  disk.fault = (operation, path) =>
+    operation === 'write' && path.startsWith(token) && disk.paths().includes(oldest)
+      ? 'ENOSPC'
+      : null;
+  bed.start();
+  await bed.world.run(2_000_000);
+  expect(server.disk.paths()).toContain(token);
+  expect(server.disk.paths()).not.toContain(oldest);
 });
