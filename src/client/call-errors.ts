@@ -42,7 +42,8 @@ export function unreadable(call: Call, note: string): ZooKeeperError {
 
 export function failureOf(call: Call, context: FailureContext): ZooKeeperError {
   const isOutcomeUnknown = call.failure === 'unknown' && !call.isRepeatable;
-  const details = { ...detailsOf(call), code: call.err, isOutcomeUnknown };
+  const isInvalidPath = hasInvalidPath(call);
+  const details = { ...detailsOf(call), code: call.err, isOutcomeUnknown, isInvalidPath };
   const chroot = call.isAbsolute ? '' : context.chroot;
   const note = causeOf(call, context);
   return errorOf(note === null ? { ...details, chroot } : { ...details, chroot, note });
@@ -77,11 +78,15 @@ export function tooLong(length: string, bytesMax: number): string {
   return `request of ${length} bytes exceeds the limit of ${bytesMax}: ${remedy}`;
 }
 
+function hasInvalidPath({ err, failure, excessiveBytes }: Call): boolean {
+  return err === Err.badArguments && failure === 'notSent' && excessiveBytes === 0;
+}
+
 function causeOf(call: Call, context: FailureContext): string | null {
   if (call.excessiveBytes > 0) return tooLong(`${call.excessiveBytes}`, context.requestBytesMax);
   switch (call.err) {
     case Err.badArguments:
-      if (call.failure !== 'notSent') return null;
+      if (!hasInvalidPath(call)) return null;
       return 'invalid path: it must start with "/" and have no empty, "." or ".." segment and no control character';
     case Err.connectionLoss:
       return context.connection;

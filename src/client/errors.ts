@@ -16,6 +16,7 @@ export interface ErrorDetails {
   readonly path: string | null;
   readonly isOutcomeUnknown?: boolean;
   readonly note?: string;
+  readonly isInvalidPath?: boolean;
   readonly chroot?: string;
   readonly cause?: Error | undefined;
   readonly failedPart?: FailedPart;
@@ -33,6 +34,10 @@ export class ZooKeeperError extends Error {
   readonly isOutcomeUnknown: boolean;
   /** Set if a multi failed. */
   readonly failedPart: FailedPart | null;
+  /** What the client knows beyond the code. The message ends with it. */
+  readonly note?: string;
+  /** Set if the client has refused the path without sending the request. */
+  readonly isInvalidPath?: true;
 
   constructor(details: ErrorDetails) {
     super(messageOf(details), details.cause === undefined ? {} : { cause: details.cause });
@@ -42,6 +47,8 @@ export class ZooKeeperError extends Error {
     this.path = details.path;
     this.isOutcomeUnknown = details.isOutcomeUnknown ?? false;
     this.failedPart = details.failedPart ?? null;
+    if (details.note !== undefined) this.note = details.note;
+    if (details.isInvalidPath) this.isInvalidPath = true;
   }
 }
 

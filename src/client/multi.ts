@@ -161,7 +161,13 @@ export function bodyOf(writer: Writer): Uint8Array {
 }
 
 function invalid(operation: string, path: string): Error {
-  return errorOf({ code: Err.badArguments, operation, path, note: 'invalid path' });
+  return errorOf({
+    code: Err.badArguments,
+    operation,
+    path,
+    note: 'invalid path',
+    isInvalidPath: true,
+  });
 }
 
 export function nameOf(part: Call): string {

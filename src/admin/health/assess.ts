@@ -4,7 +4,7 @@ import { brokenLinks, brokenLinksText } from '../vote-links.ts';
 import { ensembleFindings, observerFindings } from './ensemble-findings.ts';
 import { type EnsemblePoll, type PolledMember, REJECTED } from './facts.ts';
 import { finding, type HealthFinding } from './finding.ts';
-import { memberFindings } from './member-findings.ts';
+import { type MemberFinding, memberFindings } from './member-findings.ts';
 import { outageOf } from './outage.ts';
 import { MemberReachability, memberIdsOf } from './reachability.ts';
 import { recoveryAdvice, withRecovery } from './recovery-advice.ts';
@@ -78,7 +78,7 @@ export function assess(poll: EnsemblePoll): Judgement {
     status,
     summary: summaryOf(status, failuresTolerated, isStandalone),
     failuresTolerated,
-    findings,
+    findings: findings.map(({ isForeign: _, ...published }) => published),
     stopVerdict: (id) => stopVerdictOf(poll, reachability, id),
   };
 }
@@ -101,12 +101,12 @@ function stopVerdictOf(
   return { ...verdict, message: `voters that must remain cannot be checked from here: ${names}` };
 }
 
-function rank({ code, reason = code, severity, message }: HealthFinding): number {
+function rank({ code, reason = code, severity, isForeign }: MemberFinding): number {
   if (severity === 'error') return 0;
   if (reason === 'cluster-key-mismatch') return 1;
   if (REJECTED.includes(reason)) return 2;
   // The reasons of another ensemble's server stay with the finding that introduces it.
-  if (code === 'other-ensemble' || message.startsWith('that server')) return 3;
+  if (code === 'other-ensemble' || isForeign) return 3;
   if (severity === 'note') return 6;
   return SYMPTOMS.includes(reason) ? 5 : 4;
 }

@@ -5,6 +5,11 @@ import { hasAny, isActive, type PolledMember, REJECTED } from './facts.ts';
 import { finding, type HealthFinding, isReplicated, reasonFinding } from './finding.ts';
 import type { MemberReachability, Reachability } from './reachability.ts';
 
+export interface MemberFinding extends HealthFinding {
+  /** A server of another ensemble has reported it. */
+  readonly isForeign?: true;
+}
+
 /** A server whose credentials are rejected has one of these reasons as a result. */
 const ISOLATED: readonly string[] = [
   'no-leader',
@@ -18,7 +23,7 @@ export function* memberFindings(
   member: PolledMember,
   members: readonly PolledMember[],
   reachability: MemberReachability,
-): Generator<HealthFinding> {
+): Generator<MemberFinding> {
   const { error, service, lag = 0 } = member;
   const name = nameOf(member);
   const reached = reachability.of(member);
@@ -57,14 +62,15 @@ function nameOf({ id, peer }: PolledMember): string {
 function* unansweredFindings(
   member: PolledMember,
   reached: Reachability,
-): Generator<HealthFinding> {
+): Generator<MemberFinding> {
   const { error, obstacle, foreignReasons = [] } = member;
   const name = nameOf(member);
   // Its peers do not notice that a server turns clients away. Other errors may be ours alone.
   const refusesClients = obstacle === 'connection-limit' || obstacle === 'certificate-expired';
   if (obstacle === 'other-ensemble') {
     yield finding(obstacle, `${name}: ${error}`);
-    for (const reason of foreignReasons) yield reasonFinding('that server', reason);
+    for (const reason of foreignReasons)
+      yield { ...reasonFinding('that server', reason), isForeign: true };
   } else if (!refusesClients && reached === 'up') {
     yield finding(
       'not-inspected',

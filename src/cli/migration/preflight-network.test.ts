@@ -18,7 +18,7 @@ async function check(ports: Record<string, string>, lines: string | null = LINES
     const destroy = () => closed.push(`${host}:${port}`);
     // The stream has no method with which to send.
     if (code === undefined) open({ destroy });
-    else if (code !== 'silent') failed(new Error(`connect ${code}`));
+    else if (code !== 'silent') failed(Object.assign(new Error(`connect ${code}`), { code }));
     return destroy;
   };
   const client = {

@@ -1,6 +1,7 @@
 /** What a take-over needs of the other servers, and a running ZooKeeper does not prove. */
+
 import { isIPv6, SocketAddress } from 'node:net';
-import { errorOf } from '../../base/error-of.ts';
+import { errorOf, systemCodesOf } from '../../base/error-of.ts';
 import type { Finding } from '../../base/finding.ts';
 import { addressText } from '../../base/format.ts';
 import { printable } from '../../base/printable.ts';
@@ -77,8 +78,7 @@ function checkPorts(
     const error = await tryConnect(network, peer);
     if (error === null) return [];
     const port = `the ${kind} port of server ${id} (${addressText(peer)})`;
-    // For a name with several addresses, the message lists the error of each.
-    if (!error.message.includes('ECONNREFUSED'))
+    if (!systemCodesOf(error).includes('ECONNREFUSED'))
       return [warning(`this server cannot connect to ${port}: ${error.message}`, ADVICE[kind])];
     const harmless = kind === 'quorum' ? 'a ZooKeeper follower' : 'a stopped server';
     return [`${port}; it refuses connections, as ${harmless} or a firewall may do`];

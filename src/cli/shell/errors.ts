@@ -35,9 +35,9 @@ export function failureText(error: unknown): string {
   if (!(error instanceof ZooKeeperError)) return errorOf(error).message;
   const { code, path, message } = error;
   if (code === Err.badArguments) {
-    if (message.includes('; invalid path')) return pathProblem(path ?? '');
+    if (error.isInvalidPath) return pathProblem(path ?? '');
     // The client's own refusals, such as of an oversized request, say more than the code.
-    if (message.includes('; ')) return message;
+    if (error.note !== undefined) return message;
   }
   const prefix = PREFIXES.get(code);
   const text = prefix === undefined ? keeperMessage(error) : `${prefix}${path}`;

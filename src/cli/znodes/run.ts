@@ -53,10 +53,11 @@ const EXPLANATIONS = new Map<number, string>([
 ]);
 
 function describe(error: Error): string {
+  if (!(error instanceof ZooKeeperError)) return printable(error.message);
   // The client's own timeouts have a note. The server answers with one only for a guard.
-  const code = error instanceof ZooKeeperError ? error.code : Err.ok;
+  const { code } = error;
   const advice = code === ERR_GUARDED ? GUARDED : EXPLANATIONS.get(code);
-  const hasNote = error.message.includes('; ');
+  const hasNote = error.note !== undefined || error.isOutcomeUnknown;
   return printable(advice === undefined || hasNote ? error.message : `${error.message}; ${advice}`);
 }
 

@@ -258,7 +258,13 @@ export class ChangeStream<T = Uint8Array> implements AsyncIterable<ZnodeChange<T
 function checkPath(path: string): string {
   const bytes = utf8Encode(checkValue('changes', 'path', path, Option.string));
   if (isValidPath(bytes, 0, bytes.length)) return path;
-  throw errorOf({ code: Err.badArguments, operation: 'changes', path, note: 'invalid path' });
+  throw errorOf({
+    code: Err.badArguments,
+    operation: 'changes',
+    path,
+    note: 'invalid path',
+    isInvalidPath: true,
+  });
 }
 
 function startOf({ from, initial }: ChangesOptions<As>): StreamPosition | 'now' | 'listing' {

@@ -1,3 +1,4 @@
+import { systemCodesOf } from '../../base/error-of.ts';
 import type { Clock } from '../../io/clock.ts';
 import type { Peer, Stream } from '../../io/network.ts';
 import { EncryptedStream } from './encrypted-stream.ts';
@@ -9,7 +10,7 @@ import { failedCredential, refusedCredential } from './rejections.ts';
 import { isRunningAt } from './running-check.ts';
 
 /** Without an answer from the peer's host, these say nothing about whether the peer runs. */
-const UNANSWERED = /\b(ETIMEDOUT|E(HOST|NET)(UNREACH|DOWN))\b/;
+const UNANSWERED = ['ETIMEDOUT', 'EHOSTUNREACH', 'EHOSTDOWN', 'ENETDOWN'];
 
 export interface DialOptions {
   /** An untrusted peer may send only short frames. */
@@ -100,12 +101,10 @@ export function dial(
   };
 }
 
-/** A name with several addresses fails with one error for each. */
 function isUnanswered(error: Error): boolean {
-  const errors: Error[] = error instanceof AggregateError ? error.errors : [error];
   // A host without IPv6 has no route to a name's IPv6 address, whatever the peer does.
-  const routed = errors.filter(({ message }) => !message.includes('ENETUNREACH'));
-  return routed.length === 0 || routed.some(({ message }) => UNANSWERED.test(message));
+  const routed = systemCodesOf(error).filter((code) => code !== 'ENETUNREACH');
+  return routed.length === 0 || routed.some((code) => UNANSWERED.includes(code));
 }
 
 interface Attempt {

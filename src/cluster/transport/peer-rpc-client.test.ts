@@ -50,7 +50,9 @@ it.each([
   [['EHOSTUNREACH'], 'unanswered'],
   [['ETIMEDOUT', 'ECONNREFUSED'], 'unanswered'],
 ])('a dial that fails with %j counts as %s', async (codes, outcome) => {
-  const errors = codes.map((code) => new Error(`connect ${code} 192.0.2.1:2888`));
+  const errors = codes.map((code) =>
+    Object.assign(new Error(`connect ${code} 192.0.2.1:2888`), { code }),
+  );
   const error = errors.length > 1 ? new AggregateError(errors) : errors[0];
   expect(await outcomeOf(FAR, error)).toEqual([3_500, outcome]);
 });

@@ -9,7 +9,8 @@ const BLOCK_BYTES_MIN = 16_384;
 const BLOCK_BYTES_MAX = 1_048_576;
 
 /** zlib uses the same words. */
-export const TRUNCATED = 'unexpected end of file';
+
+export class EndOfFileError extends DecodeError {}
 
 /** Fills the start of `target` and returns the number of bytes; 0 at the end. */
 export type ByteSource = (target: Uint8Array) => Promise<number>;
@@ -61,7 +62,7 @@ export class BufferedInput {
       throw new DecodeError(
         `invalid record length ${count}, or a record above ${RECORD_LIMIT_TEXT}`,
       );
-    if (!(await this.fill(count))) throw new DecodeError(TRUNCATED);
+    if (!(await this.fill(count))) throw new EndOfFileError('unexpected end of file');
     return this.reader;
   }
 

@@ -20,7 +20,7 @@ import {
 } from './directory.ts';
 import { corruption, EPOCH_MAX, epochOf, isCorruption } from './format.ts';
 import { HeapLimit } from './heap.ts';
-import { fileSource, TRUNCATED } from './input.ts';
+import { EndOfFileError, fileSource } from './input.ts';
 import type { LogEnd } from './log-append-detector.ts';
 import { LogCursor, type LogVisitor } from './log-cursor.ts';
 import { TransactionReplayer } from './replay.ts';
@@ -249,7 +249,7 @@ export class ZooKeeperReader {
    * acknowledged nothing that is only in a snapshot which it did not finish in between.
    */
   private async stoppedWhileSyncing({ replay, skipped: [newest] }: Load): Promise<boolean> {
-    if (newest === undefined || !newest.what.endsWith(TRUNCATED)) return false;
+    if (newest === undefined || !(newest.cause instanceof EndOfFileError)) return false;
     const snapshot = replay.snapshots.at(-1);
     if (snapshot?.path !== newest.file || snapshot.zxid <= replay.zxid) return false;
     const currentEpoch = await this.epoch('currentEpoch', epochOf(replay.zxid));

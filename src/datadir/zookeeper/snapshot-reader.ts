@@ -68,7 +68,8 @@ export class SnapshotReader {
     } catch (error) {
       // The tree asserts that a path is new; a lookup beforehand would hash every path twice.
       if (!(error instanceof DecodeError || error instanceof AssertionError)) throw error;
-      throw corruption({ file, offset: input.offset }, error.message);
+      const corrupt = corruption({ file, offset: input.offset }, error.message);
+      throw Object.assign(corrupt, { cause: error });
     }
   }
 

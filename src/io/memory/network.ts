@@ -225,7 +225,9 @@ class ConnectAttempt {
     this.process.schedule(0, () => {
       if (this.isOver) return;
       this.isOver = true;
-      this.failed(new Error(`${code}: ${this.peer.host}:${this.peer.port}`));
+      this.failed(
+        Object.assign(new Error(`${code}: ${this.peer.host}:${this.peer.port}`), { code }),
+      );
     });
   }
 }

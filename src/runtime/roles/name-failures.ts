@@ -1,6 +1,7 @@
+import { systemCodesOf } from '../../base/error-of.ts';
 import type { Network } from '../../io/network.ts';
 
-const NAME_ERRORS = /\b(ENOTFOUND|EAI_AGAIN|EAI_FAIL)\b/;
+const NAME_ERRORS = ['ENOTFOUND', 'EAI_AGAIN', 'EAI_FAIL'];
 /** Peers may announce any number of names. */
 const HOSTS_MAX = 1_024;
 
@@ -16,7 +17,8 @@ export function notingNameFailures(network: Network, hosts: Set<string>): Networ
           return open(stream);
         },
         (error) => {
-          if (!NAME_ERRORS.test(error.message)) hosts.delete(peer.host);
+          if (!systemCodesOf(error).some((code) => NAME_ERRORS.includes(code)))
+            hosts.delete(peer.host);
           else if (hosts.size < HOSTS_MAX) hosts.add(peer.host);
           failed(error);
         },
