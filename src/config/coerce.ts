@@ -9,8 +9,9 @@ export interface Coerced {
   readonly isSynonym: boolean;
 }
 
-/** Versions up to 0.6.0 start with any value of these keys, from any source. */
+/** Earlier versions start with any value of these keys, from any source. */
 export const LENIENT_KEYS: ReadonlySet<string> = new Set([
+  'autopurge.purgeInterval',
   'electionPortBindRetry',
   'localSessionsEnabled',
 ]);
@@ -76,6 +77,7 @@ function matchWord(words: readonly string[], text: string): Coerced | null {
 function coerceInteger(key: ConfigKey, type: IntegerType, text: string): Coerced | null {
   const belowRange = BELOW_RANGE.get(key.name);
   if (key.property === null) {
+    if (LENIENT_KEYS.has(key.name)) return replacedBy(null);
     return /^-\d+$/.test(text) && belowRange !== undefined ? replacedBy(belowRange) : null;
   }
   const value = decodeInteger(text);

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { loadByCode } from './by-code.ts';
-import { configOf, errorsOf, GIB } from './load.test-helper.ts';
+import { configOf, errorsOf, GIB, warningsOf } from './load.test-helper.ts';
 
 const HOUR_MS = 3_600_000;
 
@@ -27,4 +27,10 @@ it('a test or embedded server keeps history only on request', () => {
     return loadByCode({ dataDir: '/d' }, surroundings).config.undoBytes;
   };
   expect(['', 'quoll.undoBytes=1g'].map(undoBytesWith)).toEqual([0, GIB]);
+});
+
+it.each(['-1', '', '1h', '0.5'])('starts with autopurge.purgeInterval=%s, as 0.7.0 did', (text) => {
+  const line = `autopurge.purgeInterval=${text}`;
+  expect(configOf(line).undoMs).toBe(24 * HOUR_MS);
+  expect(warningsOf(line)).toEqual([expect.stringContaining('using the default')]);
 });
