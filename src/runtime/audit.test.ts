@@ -153,3 +153,19 @@ it('records exact writes and guards, but not those that change nothing', async (
     { operation: 'releaseGuard', result: 'success' },
   ]);
 });
+
+it('records the deletion of 10,000 ephemerals before a later write', async () => {
+  const { run, records } = await start();
+  const [owner, other] = [await run.client(), await run.client()];
+  const acl = [{ perms: 31, id: { scheme: 'world', id: 'anyone' } }];
+  const creates = Array.from({ length: 10_000 }, (_, i) => ({
+    type: Op.create,
+    request: { path: `/e${i}`, data: null, acl, flags: 1 },
+  }));
+  await owner.call(Op.multi, (out) => encodeMultiRequest(out, creates));
+  await vi.waitFor(() => expect(records()).toHaveLength(10_001), 30_000);
+  await owner.call(Op.closeSession);
+  await other.create('/later');
+  await run.end(true);
+  expect(records().findIndex(({ znode }) => znode === '/later')).toBe(20_001);
+});

@@ -10,6 +10,8 @@ type AuditIo = Pick<Platform, 'clock' | 'logger' | 'process'>;
 /** The queue is filled while the deleted ephemerals still take their memory in the tree. */
 const QUEUE_SHARE_OF_TREE = 1 / 4;
 const QUEUE_BYTES_MIN = 16_777_216;
+/** About 10,000 records: half of what the server log buffers. */
+const AT_ONCE_CHARACTERS = 2_097_152;
 
 /** Without a file, the records go to the server log. */
 export function createAuditLog(file: LineSink | null, config: ServerConfig, io: AuditIo): AuditLog {
@@ -18,6 +20,7 @@ export function createAuditLog(file: LineSink | null, config: ServerConfig, io: 
     serverUser: new Map(io.process?.environment()).get('user.name') ?? 'quoll',
     clock: io.clock,
     logger: io.logger,
+    atOnceCharacters: AT_ONCE_CHARACTERS,
     queueBytesMax: Math.max(QUEUE_BYTES_MIN, config.maxTreeBytes * QUEUE_SHARE_OF_TREE),
   });
 }

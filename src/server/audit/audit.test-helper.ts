@@ -12,6 +12,11 @@ export function recordingAudit(options: Partial<AuditOptions> = {}) {
     waitingCharacters: () => 0,
     flush: async () => {},
   };
-  const defaults = { clock: new SimClock(), logger: silentLogger, queueBytesMax: 262_144 };
+  const defaults = {
+    clock: new SimClock(),
+    logger: silentLogger,
+    atOnceCharacters: 262_144,
+    queueBytesMax: 262_144,
+  };
   return { records, sink, audit: new AuditLog({ sink, serverUser: 'q', ...defaults, ...options }) };
 }

@@ -10,20 +10,18 @@ export interface AuditOptions {
   readonly serverUser: string;
   readonly clock: Clock;
   readonly logger: Logger;
+  /** Records are written at once, and so in order, until the sink holds this much. */
+  readonly atOnceCharacters: number;
   /** The memory for deleted ephemerals whose records wait. */
   readonly queueBytesMax: number;
 }
 
 /** An ephemeral's record without its path. */
 const RECORD_CHARACTERS = 160;
-/** A session with more than this is recorded in the background. */
-const AT_ONCE_CHARACTERS = 262_144;
 /** One turn's share of the queue, which takes about a millisecond. */
 const CHARACTERS_PER_TURN = 65_536;
 /** The queue waits while the sink holds this much, which leaves room for all other records. */
 const BUSY_CHARACTERS = 262_144;
-/** Above this, the records of a small session are queued too. */
-const FULL_CHARACTERS = 2_097_152;
 const RETRY_MS = 2;
 /** A server exits within about five seconds of a signal. */
 const STOP_MS = 4_000;
@@ -49,9 +47,9 @@ export class EphemeralRecorder {
   }
 
   record({ changes, sessionHigh: high, sessionLow: low }: ApplyOutcome): void {
-    const { sink, clock, logger, queueBytesMax } = this.options;
+    const { sink, clock, logger, atOnceCharacters, queueBytesMax } = this.options;
     const session = { high, low, timeMs: clock.wallMs() };
-    let room = Math.min(AT_ONCE_CHARACTERS, FULL_CHARACTERS - sink.waitingCharacters());
+    let room = atOnceCharacters - sink.waitingCharacters();
     let next = 0;
     while (next < changes.count && room > 0) room -= this.write(session, changes.path(next++));
     if (next === changes.count) return;
