@@ -45,6 +45,7 @@ export class ClientPort {
   private readonly context: ServerContext;
   private readonly perAddress = new ChurnMap<number>();
   /** Dropped connections. They count against `maxCnxns` until they are closed. */
+  private readonly dropped = new Set<Connection>();
   private readonly closing: SlicedWorkQueue;
   /** The connections whose clients have closed their output. */
   private readonly endings: SlicedWorkQueue;
@@ -85,8 +86,11 @@ export class ClientPort {
   drop(which: DroppedClients): number {
     const { connections } = this.context;
     const before = connections.size;
-    for (const connection of connections)
-      if (DROPPED[which](connection)) this.closing.add(connection.abandon(DROP_REASONS[which]));
+    for (const connection of connections) {
+      if (!DROPPED[which](connection)) continue;
+      this.dropped.add(connection);
+      this.closing.add(connection.abandon(DROP_REASONS[which]));
+    }
     return before - connections.size;
   }
 
@@ -104,6 +108,7 @@ export class ClientPort {
     this.accepting = false;
     this.stopSweep();
     this.drop('all');
+    for (const connection of this.dropped) connection.noteAbandoned();
     this.context.expiryLog.close();
   }
 
@@ -125,7 +130,8 @@ export class ClientPort {
     counters.connectionsAccepted++;
     if (isCounted) this.perAddress.set(remoteAddress, fromHere + 1);
     if (fromHere >= this.countOf(this.busiest)) this.busiest = remoteAddress;
-    const connection = new Connection(this.context, stream, this.endings, () => {
+    const connection = new Connection(this.context, stream, this.endings, (): void => {
+      this.dropped.delete(connection);
       if (isCounted) this.uncount(remoteAddress);
     });
     connections.add(connection);

@@ -76,6 +76,8 @@ export class Connection implements StreamHandler, Caller, ReplyOwner {
   isInputEnded = false;
   lastSilence: Silence | null = null;
   private isEndNoted = false;
+  /** Why it was abandoned, until `noteAbandoned` has recorded that. */
+  private abandonReason: string | null = null;
   /** The number of this connection's last applied write. */
   private appliedSequence = 0;
   /** The last flush did nothing, because the session may have expired. `onLeaseConfirmed` repeats it. */
@@ -390,6 +392,7 @@ export class Connection implements StreamHandler, Caller, ReplyOwner {
   }
 
   onDetached(): void {
+    this.noteAbandoned();
     this.noteEnd('replica');
     this.attachment = null;
     this.close();
@@ -471,12 +474,20 @@ export class Connection implements StreamHandler, Caller, ReplyOwner {
 
   /** Stops serving an open connection now. The result closes its stream and releases it. */
   abandon(reason: string): Work {
-    this.noteEnd('server', reason);
+    if (!this.isEndNoted) this.abandonReason = reason;
     this.markClosed();
     return this.destroy();
   }
 
+  /** Not part of `abandon`, which runs for all of a server's connections in one turn. */
+  noteAbandoned(): void {
+    if (this.abandonReason === null) return;
+    recordEnd(this, this.frames, 'server', this.abandonReason);
+    this.abandonReason = null;
+  }
+
   private *destroy(): Work {
+    this.noteAbandoned();
     this.stream.destroy();
     this.release();
     yield CLOSE_COST;

@@ -78,3 +78,33 @@ it('summarizes a mass expiry, names each session once, and then logs single line
   pass(6);
   expect(lines.at(-1)).toMatchObject({ message: 'session expired' });
 });
+
+it('records the ends of dropped connections over several turns', () => {
+  const { server, lines, pass } = logged();
+  for (let i = 0; i < 1_000; i++) server.client(4_000);
+  server.port.drop('all');
+  expect(server.context.expiryLog.rememberedCount).toBeLessThan(100);
+  pass(20);
+  expect(lines.filter(({ reason }) => reason !== 'this server stopped serving')).toEqual([]);
+  expect(lines.at(-1)).toMatchObject({ total: 1_000 });
+});
+
+it('knows why it dropped a connection whose session expires before its turn', () => {
+  const { server, lines, pass, sessions } = logged();
+  for (let i = 0; i < 1_000; i++) server.client();
+  server.port.drop('all');
+  for (const { high, low } of sessions().slice(-1)) server.replica.expireSession(high, low);
+  pass(1);
+  expect(lines).toMatchObject([{ reason: 'this server stopped serving' }]);
+  expect(server.context.expiryLog.rememberedCount).toBe(999);
+});
+
+it.each([false, true])('names every session at a stop; just dropped: %s', (isDropped) => {
+  const { server, lines, sessions } = logged();
+  for (let i = 0; i < 1_000; i++) server.client();
+  if (isDropped) server.port.drop('all');
+  server.port.close();
+  const ids = sessions().map(sessionText);
+  expect(JSON.stringify(lines).match(/0x\w+/g)?.sort()).toEqual(ids.sort());
+  expect(lines.at(-1)).toMatchObject({ reason: 'this server stopped serving' });
+});

@@ -16,7 +16,8 @@ const WINDOW_MS = 10_000;
 const TICK_MS = SCHEDULE.clientTimeouts.periodMs;
 
 interface LastConnection extends LeasedSession {
-  readonly fields: ConnectionEnd & { readonly from: string };
+  readonly from: string;
+  readonly end: ConnectionEnd;
 }
 
 /** Logs each expiry, and how the session's last connection ended if that was to this server. */
@@ -27,7 +28,7 @@ export class ExpiryLog {
   private readonly summary: SessionSummary;
   private readonly startedAtMs: number;
   /** An entry ends with its session. */
-  private readonly lastConnections = new PairMap<LastConnection>();
+  private lastConnections = new PairMap<LastConnection>();
   private windowEndsAtMs = Number.NEGATIVE_INFINITY;
   private expiriesInWindow = 0;
   private tickedAtMs = Number.POSITIVE_INFINITY;
@@ -73,8 +74,7 @@ export class ExpiryLog {
   connectionEnded(session: LeasedSession, from: string, end: ConnectionEnd): void {
     // A copy, because an attachment would keep its whole connection in memory.
     const { high, low, generation, timeoutMs } = session;
-    const fields = { from, ...end };
-    this.lastConnections.set(high, low, { high, low, generation, timeoutMs, fields });
+    this.lastConnections.set(high, low, { high, low, generation, timeoutMs, from, end });
   }
 
   /** Call it after the session's connection has been closed. */
@@ -97,7 +97,7 @@ export class ExpiryLog {
       session: longText(high, low),
       timeoutMs: outcome.expiredTimeoutMs,
       ephemerals: outcome.changes.count,
-      ...(last?.generation === outcome.generation ? last.fields : {}),
+      ...(last?.generation === outcome.generation ? { from: last.from, ...last.end } : {}),
     };
     if (++this.expiriesInWindow <= LINES_MAX) this.logger.info(fields, 'session expired');
     else this.summary.add(fields);
@@ -109,14 +109,15 @@ export class ExpiryLog {
    */
   close(): void {
     const { state, logger, lastConnections } = this;
+    this.lastConnections = new PairMap();
     this.summary.flush();
     const summary = new SessionSummary((fields) => logger.info(fields, 'sessions disconnected'));
-    for (const { high, low, generation, timeoutMs, fields } of lastConnections.values()) {
-      lastConnections.delete(high, low);
+    for (const { high, low, generation, timeoutMs, from, end } of lastConnections.values()) {
       const session = state.sessions.get(high, low);
       if (session?.generation !== generation) continue;
       const ephemerals = state.tree.listSize(session.list);
-      summary.add({ session: longText(high, low), timeoutMs, ephemerals, ...fields });
+      const { ended, reason } = end;
+      summary.add({ session: longText(high, low), timeoutMs, ephemerals, from, ended, reason });
     }
     summary.flush();
   }
