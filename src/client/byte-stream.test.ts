@@ -2,7 +2,7 @@ import { createReadStream, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { PassThrough } from 'node:stream';
-import { afterAll, beforeAll, describe, expect, expectTypeOf, it, vi } from 'vitest';
+import { afterAll, beforeAll, describe, expect, expectTypeOf, it } from 'vitest';
 import { connect } from '../entry/client.ts';
 import { TestRun } from '../test-kit/running-server.test-helper.ts';
 import type { Sendable } from './byte-stream.ts';
@@ -108,7 +108,7 @@ describe('data from a stream', () => {
     expect(late).toBeInstanceOf(OperationTimeoutError);
     expect(late.isOutcomeUnknown).toBe(false);
     stalled.write('at last');
-    await vi.waitFor(() => expect(stalled.destroyed).toBe(true), 30_000);
+    await expect.poll(() => stalled.destroyed, { timeout: 30_000 }).toBe(true);
     const controller = new AbortController();
     const { signal } = controller;
     const aborted = zk.create('/stalled', new PassThrough(), { signal });

@@ -1,8 +1,9 @@
-import { afterAll, beforeAll, describe, expect, expectTypeOf, it, vi } from 'vitest';
+import { afterAll, beforeAll, describe, expect, expectTypeOf, it } from 'vitest';
 import { connect, open } from '../entry/client.ts';
 import { Perm } from '../protocol/constants.ts';
 import type { Stat } from '../protocol/records.ts';
 import { digestOf, TestRun } from '../test-kit/running-server.test-helper.ts';
+import { until } from '../test-kit/waiting.test-helper.ts';
 import type { Client } from './client.ts';
 import { type Codec, json } from './data.ts';
 import {
@@ -339,10 +340,10 @@ describe('limits of a call', () => {
     expect(lonely.pendingCalls).toBe(0);
     await expect(lonely.connected({ timeoutMs: 30 })).rejects.toBeInstanceOf(OperationTimeoutError);
     // A pause of the process can end the call before its first attempt is refused.
-    await vi.waitFor(async () => {
+    await until(async () => {
       const failed = await errorOf(connect('127.0.0.1:1', { connectTimeoutMs: 100 }));
       expect(failed).toBeInstanceOf(OperationTimeoutError);
-      expect(failed.message).toContain('ECONNREFUSED');
+      return failed.message.includes('ECONNREFUSED');
     }, 30_000);
   });
 

@@ -3,7 +3,7 @@ import { connect, NoAuthError, NoNodeError, Perm } from '../entry/client.ts';
 import { startServer } from '../entry/testing.ts';
 import { Op } from '../protocol/constants.ts';
 import { KeeperPath } from '../protocol/keeper.ts';
-import { CuttingProxy } from '../test-kit/tcp-proxy.test-helper.ts';
+import { TcpProxy } from '../test-kit/tcp-proxy.test-helper.ts';
 import { ClientSession } from './core/session.ts';
 
 const LIKE_ZOOKEEPER = { 'quoll.keeperExtensions': false };
@@ -132,7 +132,7 @@ it('asks again after a move, and takes no extension along', async () => {
   const older = await started(LIKE_ZOOKEEPER);
   for (const one of [direct, older.zk]) await one.createRecursive('/p/a', 'x');
   let target = server;
-  const proxy = await CuttingProxy.start(() => Number(target.connectString.split(':')[1]));
+  const proxy = await TcpProxy.start(() => Number(target.connectString.split(':')[1]));
   onTestFinished(() => proxy.close());
   const zk = await client(proxy.address);
   await zk.getChildrenWithData('/p');

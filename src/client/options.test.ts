@@ -121,7 +121,7 @@ describe('options', () => {
     );
     const other = open(`localhost:${port}`, { tls });
     onTestFinished(() => other.close());
-    await vi.waitFor(() => expect(hello).toContain(name), 30_000);
+    await expect.poll(() => hello, { timeout: 30_000 }).toContain(name);
   });
 });
 
@@ -140,10 +140,8 @@ describe('errors', () => {
     const other = open(`127.0.0.1:${port}`);
     onTestFinished(() => other.close());
     const attempt = `last attempt: 127.0.0.1:${port}: `;
-    await vi.waitFor(
-      () => expect(other.exists('/', { timeoutMs: 20 })).rejects.toThrow(attempt),
-      30_000,
-    );
+    const failure = () => other.exists('/', { timeoutMs: 20 }).catch((error) => error.message);
+    await expect.poll(failure, { timeout: 30_000 }).toContain(attempt);
     await expect(other.connected({ timeoutMs: 1 })).rejects.toMatchObject({
       cause: expect.any(Error),
     });

@@ -2,7 +2,7 @@ import { afterEach, describe, expect, it } from 'vitest';
 import { connect } from '../entry/client.ts';
 import { TestEnsemble } from '../test-kit/ensemble.test-helper.ts';
 import { TestRun } from '../test-kit/running-server.test-helper.ts';
-import { CuttingProxy } from '../test-kit/tcp-proxy.test-helper.ts';
+import { TcpProxy } from '../test-kit/tcp-proxy.test-helper.ts';
 import type { Client } from './client.ts';
 import type { SessionState } from './core/deliveries.ts';
 import { ConnectionLossError } from './errors.ts';
@@ -18,8 +18,8 @@ async function server(lines: readonly string[] = []): Promise<TestRun> {
   return run;
 }
 
-async function proxyOf(port: () => number): Promise<CuttingProxy> {
-  const proxy = await CuttingProxy.start(port);
+async function proxyOf(port: () => number): Promise<TcpProxy> {
+  const proxy = await TcpProxy.start(port);
   endings.push(() => proxy.close());
   return proxy;
 }

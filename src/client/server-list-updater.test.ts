@@ -6,6 +6,7 @@ import type { Network, Stream, StreamHandler } from '../io/network.ts';
 import { NodeClock } from '../io/node/clock.ts';
 import { Dialer } from '../io/node/dialer.ts';
 import { TestEnsemble as GossipingEnsemble } from '../test-kit/ensemble.test-helper.ts';
+import { until } from '../test-kit/waiting.test-helper.ts';
 import type { Client } from './client.ts';
 import { membersIn } from './member-list.ts';
 import { connectClient } from './open.ts';
@@ -40,7 +41,9 @@ describe('the servers of an ensemble', () => {
     onTestFinished(() => zk.close());
     const { sessionId } = zk;
     const stop = await zk.followMembers({ prefer: ({ id }) => id === 3 });
-    await vi.waitFor(() => expect([zk.state, zk.server]).toEqual(['connected', third]), 30_000);
+    await expect
+      .poll(() => [zk.state, zk.server], { timeout: 30_000 })
+      .toEqual(['connected', third]);
     await ensemble.kill(3);
     await zk.create('/a').catch(() => zk.exists('/a'));
     expect(zk.server).not.toBe(third);
@@ -116,7 +119,9 @@ describe('a client that prefers some servers', () => {
     expect(zk.server).not.toBe(second);
     isOver = true;
     await busy;
-    await vi.waitFor(() => expect([zk.state, zk.server]).toEqual(['connected', second]), 30_000);
+    await expect
+      .poll(() => [zk.state, zk.server], { timeout: 30_000 })
+      .toEqual(['connected', second]);
   });
 
   it('finds the nearest', async () => {
@@ -126,7 +131,9 @@ describe('a client that prefers some servers', () => {
     const zk = await clientOf(await ensemble.connectStringOf(1), 1, delayMs);
     await zk.followMembers({ choose: 'nearest' });
     // A pause can spoil the first lookup, and the next one is up to a minute away.
-    await vi.waitFor(() => expect([zk.state, zk.server]).toEqual(['connected', near]), 120_000);
+    await expect
+      .poll(() => [zk.state, zk.server], { timeout: 120_000 })
+      .toEqual(['connected', near]);
   });
 
   it('spreads with other clients over the least loaded servers', async () => {
@@ -154,10 +161,12 @@ describe('a client that prefers some servers', () => {
     const observer = await ensemble.join();
     await observer.server.serving();
     const there = `127.0.0.1:${observer.server.port}`;
-    await ensemble.until(async () => (await ensemble.run(1).word('mbrs')).includes(there));
+    await until(async () => (await ensemble.run(1).word('mbrs')).includes(there));
     const zk = await clientOf(`127.0.0.1:${ensemble.run(1).server.port}`, 1);
     await zk.followMembers({ prefer: ({ role }) => role === 'observer' });
-    await vi.waitFor(() => expect([zk.state, zk.server]).toEqual(['connected', there]), 30_000);
+    await expect
+      .poll(() => [zk.state, zk.server], { timeout: 30_000 })
+      .toEqual(['connected', there]);
   });
 });
 
@@ -206,6 +215,8 @@ it('a client leaves a read-only server once another is writable', async () => {
   expect(zk.isReadOnly).toBe(true);
   ensemble.partition([1], [2, 3]);
   await Promise.all([2, 3].map((id) => ensemble.restart(id)));
-  await vi.waitFor(() => expect([zk.state, zk.isReadOnly]).toEqual(['connected', false]), 20_000);
+  await expect
+    .poll(() => [zk.state, zk.isReadOnly], { timeout: 20_000 })
+    .toEqual(['connected', false]);
   await zk.create('/a');
 });

@@ -1,13 +1,14 @@
 import { channel } from 'node:diagnostics_channel';
 import { readFileSync } from 'node:fs';
-import { connect as connectTcp, createServer as createTcp } from 'node:net';
-import { createServer, type TLSSocket } from 'node:tls';
+import { createServer as createTcp } from 'node:net';
+import type { TLSSocket } from 'node:tls';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { connect } from '../entry/client.ts';
 import type { Network, Stream } from '../io/network.ts';
 import { NodeClock } from '../io/node/clock.ts';
 import { Dialer } from '../io/node/dialer.ts';
 import { TestRun } from '../test-kit/running-server.test-helper.ts';
+import { TcpProxy } from '../test-kit/tcp-proxy.test-helper.ts';
 import { connectClient, type World } from './open.ts';
 
 let run: TestRun;
@@ -144,15 +145,14 @@ describe('TLS', () => {
   it('connects only to trusted servers, and sends the client certificate', async () => {
     const [cert, key, ca] = [pem('server'), pem('server-key'), pem('ca')];
     const clients: string[] = [];
-    const front = createServer({ cert, key, ca, requestCert: true }, (near: TLSSocket) => {
-      clients.push(String(near.getPeerCertificate().subject?.CN));
-      const far = connectTcp({ host: '127.0.0.1', port: run.server.port });
-      near.pipe(far).pipe(near);
-      for (const socket of [near, far]) socket.on('error', () => {});
+    const front = await TcpProxy.start(() => run.server.port, {
+      tls: { cert, key, ca, requestCert: true },
+      forward(near, far) {
+        clients.push(String((near as TLSSocket).getPeerCertificate().subject?.CN));
+        near.pipe(far).pipe(near);
+      },
     });
-    await new Promise<void>((resolve) => front.listen(0, '127.0.0.1', resolve));
-    const { port } = front.address() as { port: number };
-    const address = `localhost:${port}`;
+    const address = `localhost:${front.port}`;
     const own = { cert: pem('client'), key: pem('client-key') };
     const zk = await connect(address, { tls: { ca, ...own } });
     expect(await zk.getChildren('/')).toContain('zookeeper');
@@ -160,7 +160,7 @@ describe('TLS', () => {
     await zk.close();
     const stranger = connect(address, { tls: {}, connectTimeoutMs: 100 });
     await expect(stranger).rejects.toMatchObject({ name: 'OperationTimeoutError' });
-    await new Promise((resolve) => front.close(resolve));
+    await front.close();
   });
 });
 

@@ -1,4 +1,4 @@
-import { expect, it, onTestFinished, vi } from 'vitest';
+import { expect, it, onTestFinished } from 'vitest';
 import { startServer } from '../entry/testing.ts';
 import { NodeClock } from '../io/node/clock.ts';
 import { Dialer } from '../io/node/dialer.ts';
@@ -17,7 +17,7 @@ it('distrusts a session after a suspend, until a later request confirms it', asy
   expect(zk.sessionSafeMs).toBeGreaterThan(0);
   sleptMs = 0;
   expect(zk.sessionSafeMs).toBeLessThan(0);
-  await vi.waitFor(() => expect(zk.sessionSafeMs).toBeGreaterThan(0), 30_000);
+  await expect.poll(() => zk.sessionSafeMs, { timeout: 30_000 }).toBeGreaterThan(0);
 
   const sentBeforeSuspend = zk.exists('/');
   sleptMs = 100_000;

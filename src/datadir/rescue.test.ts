@@ -11,6 +11,7 @@ import { Err, Op } from '../protocol/constants.ts';
 import { type Frame, pathBody, request } from '../server/server.test-helper.ts';
 import { ensembleOf, type TestEnsemble } from '../test-kit/ensemble.test-helper.ts';
 import { freePorts, Said, TestRun } from '../test-kit/running-server.test-helper.ts';
+import { until } from '../test-kit/waiting.test-helper.ts';
 import { type Rescued, rescue } from './rescue.ts';
 
 function rescued(from: string, into: string, disk: Disk = new NodeDisk()): Promise<Rescued> {
@@ -67,7 +68,7 @@ describe('the survivor of an ensemble that has lost its majority', () => {
     expect(await client.call(Op.exists, pathBody('/a', false))).toBe(Err.ok);
     expect(await client.create('/b')).toBe(Err.ok);
     await ensemble.startServer(3, [own, another]);
-    await ensemble.until(() => hasAll(ensemble.run(3)));
+    await until(() => hasAll(ensemble.run(3)));
   });
 
   it('grows to three voters by its server lines, and then survives its own failure', async () => {
@@ -82,13 +83,11 @@ describe('the survivor of an ensemble that has lost its majority', () => {
     ];
     await Promise.all(ensemble.ids.map((id) => ensemble.startServer(id, lines)));
     for (const id of ensemble.ids) {
-      await ensemble.until(async () =>
-        /Mode: (leader|follower)/.test(await ensemble.run(id).word('srvr')),
-      );
-      await ensemble.until(async () => (await ensemble.run(id).word('conf')).includes('server.3='));
+      await until(async () => /Mode: (leader|follower)/.test(await ensemble.run(id).word('srvr')));
+      await until(async () => (await ensemble.run(id).word('conf')).includes('server.3='));
     }
     await ensemble.stopServer(1);
-    await ensemble.until(() => hasAll(ensemble.run(3), ['/a']));
+    await until(() => hasAll(ensemble.run(3), ['/a']));
   });
 
   it('says what it waits for when it is started with all server lines', async () => {
@@ -141,7 +140,7 @@ describe('the survivor of an ensemble that has lost its majority', () => {
     const earlier = await standingOf(ensemble, 1);
     const client = await ensemble.run(2).client();
     expect(await client.create('/b')).toBe(Err.ok);
-    await ensemble.until(() => hasAll(observer, ['/b']));
+    await until(() => hasAll(observer, ['/b']));
     const directory = await ensemble.part(observer);
     const later = await rescued(`${directory}/data`, `${directory}/new`);
     expect(compareBallots(later.ballot, earlier.ballot)).toBeGreaterThanOrEqual(0);

@@ -1,4 +1,5 @@
 // What a socket gives the client port: back-pressure, order, and an end when the caller leaves.
+
 import { once } from 'node:events';
 import { request as httpRequest } from 'node:http';
 import { connect, type Socket } from 'node:net';
@@ -15,6 +16,7 @@ import { TestCa } from '../security/tls/certificates.test-helper.ts';
 import { type HttpClient, startHttp, superClient } from '../test-kit/http.test-helper.ts';
 import { treeOf } from '../test-kit/subtree.test-helper.ts';
 import { httpAs, memberOf, RawSession } from '../test-kit/tenants.test-helper.ts';
+import { until } from '../test-kit/waiting.test-helper.ts';
 
 const VALUE = { text: 'late', version: -1 };
 const PUT = requestOf('PUT', 'node?path=/a', VALUE);
@@ -194,10 +196,10 @@ it('notices that a half-closed caller leaves, however late', async () => {
   probe(accepted, 35);
   expect(accepted.signal.aborted).toBe(false);
   socket.destroy();
-  await vi.waitUntil(() => {
+  await until(() => {
     probe(accepted, 1);
     return running() === 0;
-  }, 60_000);
+  });
   await release();
   expect(await zk.exists('/a')).toMatchObject({ version: 0 });
 });

@@ -1,4 +1,5 @@
 // The promises of docs/guarantees.md and of a shutdown, for callers of the JSON API.
+
 import { once } from 'node:events';
 import { text } from 'node:stream/consumers';
 import { finished } from 'node:stream/promises';
@@ -19,6 +20,7 @@ import {
 } from '../test-kit/http.test-helper.ts';
 import { TestRun } from '../test-kit/running-server.test-helper.ts';
 import { httpAs } from '../test-kit/tenants.test-helper.ts';
+import { until } from '../test-kit/waiting.test-helper.ts';
 
 const READS = [
   'node?path=/held',
@@ -36,7 +38,7 @@ const create = (http: HttpClient, name: string) =>
 
 async function jobsOf(http: HttpClient): Promise<string[]> {
   const list = async () => (await http.get('children?q=job&limit=1000&sync=true')).json.items;
-  const items: { path: string }[] = await vi.waitUntil(list, 60_000);
+  const items: { path: string }[] = await until(list);
   return items.map(({ path }) => path).sort();
 }
 
@@ -151,11 +153,11 @@ it('a server that is cut off ends its streams, and answers no read of an expired
   const ensemble = await ensembleOf([...HTTP_LINES, 'tickTime=500', 'maxSessionTimeout=4000']);
   const [follower = 0, other = 0] = await ensemble.followers();
   const [cutOff, connected] = [httpOf(ensemble, follower), httpOf(ensemble, other)];
-  const stream = await vi.waitUntil(async () => {
+  const stream = await until(async () => {
     const response = await cutOff.open('GET', 'watch?path=/');
     const isReady = String(await once(response, 'data')).includes('event: ready');
     return isReady && { ended: finished(response) };
-  }, 60_000);
+  });
   await write(cutOff, 'old');
   const network = ensemble.networks.get(follower) as TestNetwork;
   network.isDown = true;

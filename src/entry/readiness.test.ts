@@ -1,18 +1,13 @@
-import { once } from 'node:events';
-import { connect } from 'node:net';
-import { text } from 'node:stream/consumers';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { DiskFaultPolicy } from '../runtime/disk/policy.ts';
 import { startHttp } from '../test-kit/http.test-helper.ts';
 
 it('health checks fail while the disk has no room to open a session', async () => {
   const { run, http } = await startHttp();
-  const checks = async () => {
-    const socket = connect(run.server.port, '127.0.0.1');
-    await once(socket, 'connect');
-    socket.write('srvr');
-    return [(await text(socket)).includes('Mode: '), (await http.get('/readyz')).status];
-  };
+  const checks = async () => [
+    (await run.word('srvr')).includes('Mode: '),
+    (await http.get('/readyz')).status,
+  ];
   expect(await checks()).toEqual([true, 200]);
   const exhausted = vi.spyOn(DiskFaultPolicy.prototype, 'isExhausted', 'get').mockReturnValue(true);
   onTestFinished(() => exhausted.mockRestore());

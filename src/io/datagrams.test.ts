@@ -1,4 +1,5 @@
 import { afterEach, describe, expect, test } from 'vitest';
+import { until } from '../test-kit/waiting.test-helper.ts';
 import type { DatagramSocket, Datagrams } from './datagrams.ts';
 import { SimDatagrams } from './memory/datagrams.ts';
 import { NetworkWorld } from './memory/network.ts';
@@ -14,14 +15,12 @@ class Box {
   readonly texts: string[] = [];
   readonly senders: Peer[] = [];
   socket!: DatagramSocket;
-  private wake: () => void = () => {};
 
   static async open(datagrams: Datagrams, port = 0): Promise<Box> {
     const box = new Box();
     box.socket = await datagrams.open({ host: LOCAL, port }, (bytes, from) => {
       box.texts.push(new TextDecoder().decode(bytes));
       box.senders.push(from);
-      box.wake();
     });
     return box;
   }
@@ -31,14 +30,6 @@ class Box {
     this.socket.send({ host: LOCAL, port: to.socket.port }, bytes);
     // The bytes belong to the caller again.
     bytes.fill(0);
-  }
-
-  async until(condition: () => boolean): Promise<void> {
-    while (!condition()) {
-      await new Promise<void>((resolve) => {
-        this.wake = resolve;
-      });
-    }
   }
 }
 
@@ -74,9 +65,9 @@ describe.each([
     const datagrams = newDatagrams();
     const [a, b] = [await Box.open(datagrams), await Box.open(datagrams)];
     a.say('one', b);
-    await b.until(() => b.texts.length === 1);
+    await until(() => b.texts.length === 1);
     b.socket.send(b.senders[0] as Peer, new Uint8Array(1_400).fill(65));
-    await a.until(() => a.texts.length === 1);
+    await until(() => a.texts.length === 1);
     expect(b.texts).toEqual(['one']);
     expect(b.senders).toEqual([{ host: LOCAL, port: a.socket.port }]);
     expect(a.texts).toEqual(['A'.repeat(1_400)]);
@@ -113,7 +104,7 @@ describe.each([
     b.say('never sent', a);
     await b.socket.close();
     a.say('here', c);
-    await c.until(() => c.texts.length === 1);
+    await until(() => c.texts.length === 1);
     expect([a.texts, b.texts, c.texts]).toEqual([[], [], ['here']]);
     await Promise.all([a.socket.close(), c.socket.close()]);
   });

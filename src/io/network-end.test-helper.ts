@@ -5,7 +5,6 @@ export class End implements StreamHandler {
   readonly stream: Stream;
   text = '';
   closed = 0;
-  private wake: () => void = () => {};
 
   constructor(stream: Stream) {
     this.stream = stream;
@@ -13,27 +12,15 @@ export class End implements StreamHandler {
 
   onData(bytes: Uint8Array): void {
     this.text += new TextDecoder().decode(bytes);
-    this.wake();
   }
 
-  onDrain(): void {
-    this.wake();
-  }
+  onDrain(): void {}
 
   onClose(): void {
     this.closed++;
-    this.wake();
   }
 
   say(text: string): boolean {
     return this.stream.write(new TextEncoder().encode(text));
-  }
-
-  async until(condition: () => boolean): Promise<void> {
-    while (!condition()) {
-      await new Promise<void>((resolve) => {
-        this.wake = resolve;
-      });
-    }
   }
 }

@@ -1,5 +1,6 @@
 import { afterEach, describe, expect, test } from 'vitest';
 import { encryptedWith } from '../cluster/transport/encrypted-network.test-helper.ts';
+import { until } from '../test-kit/waiting.test-helper.ts';
 import { NetworkWorld, SimNetwork } from './memory/network.ts';
 import { SimProcess } from './memory/process.ts';
 import { SimWorld } from './memory/world.ts';
@@ -75,9 +76,9 @@ describe.each([
     client.say('cd');
     await expect.poll(() => accepted.length).toBe(1);
     const server = accepted[0] as End;
-    await server.until(() => server.text === 'abcd');
+    await until(() => server.text === 'abcd');
     server.say('ef');
-    await client.until(() => client.text === 'ef');
+    await until(() => client.text === 'ef');
     expect(client.stream.remotePort).toBe(listener.port);
     expect(server.stream.remoteAddress).toBe('127.0.0.1');
     await listener.close();
@@ -92,9 +93,9 @@ describe.each([
     client.say('.');
     await expect.poll(() => accepted.length).toBe(1);
     const server = accepted[0] as End;
-    await server.until(() => server.text.endsWith('.'));
+    await until(() => server.text.endsWith('.'));
     server.say(server.text);
-    await client.until(() => client.text.endsWith('.'));
+    await until(() => client.text.endsWith('.'));
     expect(client.text === `${text}.`).toBe(true);
     await listener.close();
   });
@@ -105,9 +106,9 @@ describe.each([
     const client = await dial(network, listener.port);
     client.say('last words');
     client.stream.end();
-    await client.until(() => client.closed > 0);
+    await until(() => client.closed > 0);
     const server = accepted[0] as End;
-    await server.until(() => server.closed > 0);
+    await until(() => server.closed > 0);
     expect(server.text).toBe('last words');
     await listener.close();
     expect([client.closed, server.closed]).toEqual([1, 1]);
@@ -118,7 +119,7 @@ describe.each([
     const { listener } = await listen(network);
     const client = await dial(network, listener.port);
     await listener.close();
-    await client.until(() => client.closed > 0);
+    await until(() => client.closed > 0);
     await expect(dial(network, listener.port)).rejects.toThrow(/ECONNREFUSED/);
   });
 

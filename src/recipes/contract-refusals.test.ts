@@ -11,7 +11,7 @@ import {
   soon,
   traces,
 } from '../test-kit/recipes/recipes.test-helper.ts';
-import type { SeenRequest } from '../test-kit/refusing-proxy.test-helper.ts';
+import type { SeenRequest } from '../test-kit/request-filter.test-helper.ts';
 
 /** One refusal that recipes take for temporary, and one that they do not. */
 const CODES = [Err.systemError, Err.quotaExceeded];
@@ -39,8 +39,8 @@ describe.each(MECHANISMS)('with %s', (mechanism, lines) => {
 
   /** Takes a recipe from start to close. Returns how many requests it has sent. */
   async function exercise(name: string, refused: number, code: number): Promise<number> {
-    const { zk, proxy } = await scene.refusable();
-    proxy.refuse = (_, index) => (index === refused ? code : 0);
+    const { zk, filter } = await scene.refusable();
+    filter.refuse = (_, index) => (index === refused ? code : 0);
     const path = newPath();
     const { live, use } = RECIPES[name]?.(zk, path, {}) ?? {};
     await retried(code, () => live?.start());
@@ -55,7 +55,7 @@ describe.each(MECHANISMS)('with %s', (mechanism, lines) => {
     const canRepeat = name !== 'DoubleBarrier';
     await retried(code, () => finish?.()).catch((error) => expect(canRepeat && error).toBe(false));
     await retried(code, () => live?.close());
-    const where = `request ${refused} (opcode ${proxy.requests[refused]?.op}), code ${code}`;
+    const where = `request ${refused} (opcode ${filter.requests[refused]?.op}), code ${code}`;
     const leftovers = async () => {
       const tree = await other.readTree(path).catch(() => new Map<string, never>());
       const own = [...tree].filter(([, { stat }]) => stat.ephemeralOwner === zk.sessionId);
@@ -63,7 +63,7 @@ describe.each(MECHANISMS)('with %s', (mechanism, lines) => {
     };
     await soon(leftovers).toEqual({ where, ephemerals: [], watches: 0, listeners: 0, calls: 0 });
     await zk.close();
-    return proxy.requests.length;
+    return filter.requests.length;
   }
 
   const follows = (name: string) => RECIPES[name]?.(null as never, '/a', {}).live?.state;
@@ -93,10 +93,10 @@ describe('a failure in the background', () => {
     "keeps a lock whose watch is refused with %i, and notices its znode's deletion",
     async (code) => {
       const warnings = captureWarnings();
-      const { zk, proxy } = await scene.refusable();
-      proxy.refuse = (request) => (isWatchingRead(request) ? code : 0);
+      const { zk, filter } = await scene.refusable();
+      filter.refuse = (request) => (isWatchingRead(request) ? code : 0);
       const grant = await new q.Mutex(zk, newPath()).acquire();
-      await soon(() => proxy.requests.filter(isWatchingRead).length).toBeGreaterThan(1);
+      await soon(() => filter.requests.filter(isWatchingRead).length).toBeGreaterThan(1);
       expect([grant.isHeld, warnings]).toEqual([true, [expect.stringContaining('retrying')]]);
       await other.delete(grant.path);
       expect(String(await firing(grant.signal))).toContain('its znode was deleted');
@@ -105,16 +105,16 @@ describe('a failure in the background', () => {
 
   it('ends a lock whose znode can be neither watched nor read', async () => {
     captureWarnings();
-    const { zk, proxy } = await scene.refusable();
-    proxy.refuse = ({ op }) => (op === Op.getData || op === Op.exists ? Err.noAuth : 0);
+    const { zk, filter } = await scene.refusable();
+    filter.refuse = ({ op }) => (op === Op.getData || op === Op.exists ? Err.noAuth : 0);
     const grant = await new q.Mutex(zk, newPath()).acquire();
     expect(String(await firing(grant.signal))).toContain('neither watched nor read');
     expect(grant.isHeld).toBe(false);
   });
 
   it('ends a change stream whose credit is refused', async () => {
-    const { zk, proxy } = await scene.refusable();
-    proxy.refuse = ({ op }) => (op === OP_ADJUST_SUBSCRIPTION ? Err.throttledOp : 0);
+    const { zk, filter } = await scene.refusable();
+    filter.refuse = ({ op }) => (op === OP_ADJUST_SUBSCRIPTION ? Err.throttledOp : 0);
     const path = await other.create(newPath(), 'x'.repeat(100_000));
     const follow = async () => {
       for await (const _ of zk.changes(path, { initial: true, bufferBytes: 65_536 }));
@@ -124,14 +124,14 @@ describe('a failure in the background', () => {
 
   it('sets a recursive watch again that an older ZooKeeper may have replaced', async () => {
     captureWarnings();
-    const { zk, proxy } = await scene.refusable();
+    const { zk, filter } = await scene.refusable();
     const path = await other.create(newPath());
     const watch = await zk.watch(path, { recursive: true });
-    const next = proxy.requests.length + 1;
-    proxy.refuse = (_, index) => (index === next ? Err.throttledOp : 0);
+    const next = filter.requests.length + 1;
+    filter.refuse = (_, index) => (index === next ? Err.throttledOp : 0);
     await zk.getData(path, { watch: () => {} });
     expect(await watch.next()).toMatchObject({ type: 'resync' });
-    expect(proxy.requests.slice(next).map(({ op }) => op)).toEqual([Op.addWatch, Op.addWatch]);
+    expect(filter.requests.slice(next).map(({ op }) => op)).toEqual([Op.addWatch, Op.addWatch]);
   });
 
   it('warns once for all undecodable entries of a map without onError', async () => {
@@ -151,9 +151,9 @@ describe('a failure in the background', () => {
 
   it('warns of a persistent node that cannot be recreated', async () => {
     const warnings = captureWarnings();
-    const { zk, proxy } = await scene.refusable();
+    const { zk, filter } = await scene.refusable();
     const node = await new q.PersistentNode(zk, newPath()).start();
-    proxy.refuse = ({ op }) => (op === Op.create ? Err.noAuth : 0);
+    filter.refuse = ({ op }) => (op === Op.create ? Err.noAuth : 0);
     await other.delete(node.path);
     await soon(() => warnings).toEqual([expect.stringMatching(/NoAuth.*retrying/)]);
   });

@@ -1,5 +1,5 @@
 import { mkdirSync, readFileSync, renameSync, rmSync } from 'node:fs';
-import { expect, it, onTestFinished, vi } from 'vitest';
+import { expect, it, onTestFinished } from 'vitest';
 import { escapePath, expectMode } from '../base/testing/platform.test-helper.ts';
 import { connect } from '../entry/client.ts';
 import { Err, Op } from '../protocol/constants.ts';
@@ -23,7 +23,7 @@ async function start(name = 'audit.log') {
       .trimEnd()
       .split('\n')
       .map((line) => JSON.parse(line));
-  await vi.waitFor(records, 30_000);
+  await expect.poll(records, { timeout: 30_000 }).not.toEqual([]);
   return { run, path, records };
 }
 
@@ -163,7 +163,7 @@ it('records the deletion of 10,000 ephemerals before a later write', async () =>
     request: { path: `/e${i}`, data: null, acl, flags: 1 },
   }));
   await owner.call(Op.multi, (out) => encodeMultiRequest(out, creates));
-  await vi.waitFor(() => expect(records()).toHaveLength(10_001), 30_000);
+  await expect.poll(records, { timeout: 30_000 }).toHaveLength(10_001);
   await owner.call(Op.closeSession);
   await other.create('/later');
   await run.end(true);

@@ -6,6 +6,7 @@ import { TreeLoader } from '../state/tree/loader.ts';
 import type { Tree } from '../state/tree/tree.ts';
 import { ensembleOf, type TestEnsemble } from '../test-kit/ensemble.test-helper.ts';
 import type { TestRun } from '../test-kit/running-server.test-helper.ts';
+import { until } from '../test-kit/waiting.test-helper.ts';
 
 const MIB = 2 ** 20;
 /** The limit that marks the trees of the server that catches up. */
@@ -53,7 +54,7 @@ async function write(run: TestRun, values: number, data: Buffer): Promise<void> 
 
 async function caughtUp(ensemble: TestEnsemble, run: TestRun): Promise<void> {
   const zxidOf = async (one: TestRun) => /Zxid: (\S+)/.exec(await one.word('srvr'))?.[1];
-  await ensemble.until(async () => (await zxidOf(run)) === (await zxidOf(ensemble.run(1))));
+  await until(async () => (await zxidOf(run)) === (await zxidOf(ensemble.run(1))));
 }
 
 it('a server with a nearly full tree frees it before it loads the snapshot of a peer', async () => {

@@ -62,10 +62,7 @@ async function clientOf({ server }: TestRun) {
 }
 
 async function ruok(port: number) {
-  const client = await Client.connect('127.0.0.1', port);
-  client.send(Buffer.from('ruok'));
-  await client.closed;
-  return Buffer.from(client.received).toString();
+  return (await Client.connect('127.0.0.1', port)).ask('ruok');
 }
 
 function areOpen(...ports: number[]) {

@@ -2,6 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { Err, Op } from '../protocol/constants.ts';
 import { pathBody } from '../server/server.test-helper.ts';
 import { ensembleOf, type TestEnsemble } from '../test-kit/ensemble.test-helper.ts';
+import { until } from '../test-kit/waiting.test-helper.ts';
 
 /** Whether the remaining server can write after all others have stopped. */
 async function writesAlone(ensemble: TestEnsemble, left: number): Promise<boolean> {
@@ -62,7 +63,7 @@ describe('an ensemble honours', () => {
         ),
       );
     let all: (string | undefined)[] = [];
-    await ensemble.until(async () => {
+    await until(async () => {
       all = await modes();
       return all.includes('not') && all.filter((mode) => mode === 'Mode: follower').length === 2;
     });

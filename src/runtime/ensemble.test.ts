@@ -4,6 +4,7 @@ import { Err, Op } from '../protocol/constants.ts';
 import { pathBody } from '../server/server.test-helper.ts';
 import { ensembleOf } from '../test-kit/ensemble.test-helper.ts';
 import type { Client, TestRun } from '../test-kit/running-server.test-helper.ts';
+import { until } from '../test-kit/waiting.test-helper.ts';
 import { localAccessPath, parseLocalAccess } from './local-access.ts';
 
 const NOT_SERVING = 'This ZooKeeper instance is not currently serving requests';
@@ -56,7 +57,7 @@ describe('the servers of an ensemble', () => {
     const ensemble = await ensembleOf();
     const leader = ensemble.run(await ensemble.leader());
     const [one = 0, two = 0] = await ensemble.followers();
-    await ensemble.until(async () => (await leader.figure('synced_followers')) === 2);
+    await until(async () => (await leader.figure('synced_followers')) === 2);
     const names = ['quorum_size', 'learners', 'followers', 'synced_observers', 'pending_syncs'];
     const figures = await Promise.all(names.map((name) => leader.figure(name)));
     expect(figures).toEqual([3, 2, 2, 0, 0]);
@@ -66,18 +67,18 @@ describe('the servers of an ensemble', () => {
     await client.create('/a');
     const decided = await leader.figure('quoll_decided_slot');
     expect(decided).toBeGreaterThan(0);
-    await ensemble.until(async () => (await leader.figure('quoll_applied_slot')) >= decided);
+    await until(async () => (await leader.figure('quoll_applied_slot')) >= decided);
     await ensemble.stopServer(two);
     await client.create('/b');
-    await ensemble.until(async () => (await leader.figure('learners')) === 1);
+    await until(async () => (await leader.figure('learners')) === 1);
     expect(await leader.figure(`${two}_quoll_lag_slots`)).toBeGreaterThan(0);
-    await ensemble.until(async () => (await leader.figure(`${one}_quoll_lag_slots`)) === 0);
+    await until(async () => (await leader.figure(`${one}_quoll_lag_slots`)) === 0);
   });
 
   it("report the ensemble's settings in conf, after the standalone ones", async () => {
     const ensemble = await ensembleOf(['initLimit=10', 'syncLimit=5']);
     // The first leader's first entry gives the configuration its version.
-    await ensemble.until(async () => !(await ensemble.run(2).word('conf')).endsWith('=0'));
+    await until(async () => !(await ensemble.run(2).word('conf')).endsWith('=0'));
     const text = await ensemble.run(2).word('conf');
     const [, members = ''] = text.split('\nserverId=2\n');
     expect(members).toMatch(/^initLimit=10\nsyncLimit=5\nelectionAlg=3\nelectionPort=\d+\n/);
@@ -103,12 +104,12 @@ describe('the servers of an ensemble', () => {
     const waiting = await left.connect();
     await ensemble.stopServer(await ensemble.leader());
     await ensemble.stopServer(one);
-    await ensemble.until(async () => (await left.word('srvr')) === `${NOT_SERVING}\n`);
+    await until(async () => (await left.word('srvr')) === `${NOT_SERVING}\n`);
     expect(await left.word('isro')).toBe('null');
     expect(await left.word('ruok')).toBe('imok');
     expect(await waiting.open()).toBeNull();
     await ensemble.startServer(one);
-    await ensemble.until(async () => (await left.word('isro')) === 'rw');
+    await until(async () => (await left.word('isro')) === 'rw');
     expect(await (await left.connect()).open()).toBe(10_000);
   });
 
@@ -117,9 +118,9 @@ describe('the servers of an ensemble', () => {
     const leader = ensemble.run(await ensemble.leader());
     const client = await leader.client();
     for (let i = 0; i < 260; i++) await client.create(`/${i}`);
-    await ensemble.until(async () => (await leader.figure('quoll_digests_compared')) > 0);
+    await until(async () => (await leader.figure('quoll_digests_compared')) > 0);
     const digests = new Set<string | undefined>();
-    await ensemble.until(async () => {
+    await until(async () => {
       digests.clear();
       for (const id of ensemble.ids) {
         digests.add(await lineOf(ensemble.run(id), 'mntr', 'zk_quoll_state_digest'));
@@ -136,15 +137,13 @@ describe('the servers of an ensemble', () => {
     const [removed = 0] = await ensemble.followers();
     const client = await leader.client();
     const watcher = await ensemble.run(removed).client();
-    await ensemble.until(async () => (await leader.figure('synced_followers')) === 2);
+    await until(async () => (await leader.figure('synced_followers')) === 2);
     expect(await remove(client, removed)).toBe(Err.ok);
     expect(await client.create('/after')).toBe(Err.ok);
-    await ensemble.until(
-      async () => (await watcher.call(Op.exists, pathBody('/after', false))) === Err.ok,
-    );
+    await until(async () => (await watcher.call(Op.exists, pathBody('/after', false))) === Err.ok);
     // Its clients can still write, but its vote no longer counts.
     expect(await watcher.create('/there')).toBe(Err.ok);
-    await ensemble.until(async () => (await leader.figure('quorum_size')) === 2);
+    await until(async () => (await leader.figure('quorum_size')) === 2);
     expect(await lineOf(ensemble.run(removed), 'srvr', 'Mode: ')).toBe('Mode: observer');
   });
 
@@ -153,7 +152,7 @@ describe('the servers of an ensemble', () => {
     const leader = ensemble.run(await ensemble.leader());
     const [one = 0, two = 0] = await ensemble.followers();
     const client = await leader.client();
-    await ensemble.until(async () => (await leader.figure('synced_followers')) === 2);
+    await until(async () => (await leader.figure('synced_followers')) === 2);
     await ensemble.stopServer(one);
     expect(await remove(client, two)).toBe(Err.newConfigNoQuorum);
     expect(await client.create('/a')).toBe(Err.ok);
@@ -167,14 +166,14 @@ describe('the servers of an ensemble', () => {
     const [one = 0] = await ensemble.followers();
     const client = await leader.client();
     const lag = `${one}_quoll_lag_slots`;
-    await ensemble.until(async () => (await leader.figure('synced_followers')) === 2);
+    await until(async () => (await leader.figure('synced_followers')) === 2);
     const line = (await leader.word('conf'))
       .split('\n')
       .find((each) => each.startsWith(`server.${one}=`));
     expect(await remove(client, one)).toBe(Err.ok);
-    await ensemble.until(async () => (await leader.figure(lag)) === 0);
+    await until(async () => (await leader.figure(lag)) === 0);
     expect(await reconfig(client, line ?? '', null)).toBe(Err.ok);
-    await ensemble.until(async () => (await leader.figure('synced_followers')) === 2);
+    await until(async () => (await leader.figure('synced_followers')) === 2);
     await ensemble.stopServer(one);
     expect(await remove(client, one)).toBe(Err.ok);
     expect(await client.create('/a')).toBe(Err.ok);
@@ -207,9 +206,7 @@ describe('the servers of an ensemble', () => {
     await ensemble.run(one).server.serving();
     expect(await client.create('/a')).toBe(Err.ok);
     const back = await ensemble.run(one).client();
-    await ensemble.until(
-      async () => (await back.call(Op.exists, pathBody('/a', false))) === Err.ok,
-    );
-    await ensemble.until(async () => (await leader.figure('synced_followers')) === 2);
+    await until(async () => (await back.call(Op.exists, pathBody('/a', false))) === Err.ok);
+    await until(async () => (await leader.figure('synced_followers')) === 2);
   });
 });

@@ -8,6 +8,7 @@ import { escapePath } from '../base/testing/platform.test-helper.ts';
 import { Err } from '../protocol/constants.ts';
 import { TestEnsemble } from '../test-kit/ensemble.test-helper.ts';
 import { freePort, TestRun } from '../test-kit/running-server.test-helper.ts';
+import { until } from '../test-kit/waiting.test-helper.ts';
 
 const ends: (() => Promise<void> | void)[] = [];
 
@@ -128,16 +129,16 @@ describe('servers of an ensemble', () => {
     const [first, third] = [ensemble.run(1), ensemble.run(3)];
     writeFileSync(theirs, newKey());
     await third.server.reload();
-    await ensemble.until(async () => (await first.figure('gossip_dropped_packets_wrong_key')) > 0);
+    await until(async () => (await first.figure('gossip_dropped_packets_wrong_key')) > 0);
     await third.said.times(1, 'no leader: writes are blocked until one is elected');
     const refused = 'rejected connection: peer has a different gossip.keyFile';
-    await ensemble.until(() => [1, 2].some((id) => ensemble.run(id).said.count(refused) > 0));
+    await until(() => [1, 2].some((id) => ensemble.run(id).said.count(refused) > 0));
     expect(await (await first.client()).create('/a')).toBe(0);
     const [key, otherKey] = [newKey(), newKey()];
     for (const path of [ours, theirs]) writeFileSync(path, `${key}${otherKey}`);
     for (const id of ensemble.ids) await ensemble.run(id).server.reload();
-    await ensemble.until(async () => (await known(first)).every((one) => one.startsWith('alive')));
-    await ensemble.until(async () => (await third.word('isro')) === 'rw');
+    await until(async () => (await known(first)).every((one) => one.startsWith('alive')));
+    await until(async () => (await third.word('isro')) === 'rw');
     expect(await (await third.client()).create('/b')).toBe(0);
   });
 

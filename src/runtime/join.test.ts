@@ -5,6 +5,7 @@ import { Err, Op } from '../protocol/constants.ts';
 import { pathBody } from '../server/server.test-helper.ts';
 import { TestEnsemble } from '../test-kit/ensemble.test-helper.ts';
 import { freePort, newDirectory, TestRun } from '../test-kit/running-server.test-helper.ts';
+import { until } from '../test-kit/waiting.test-helper.ts';
 
 const running: TestEnsemble[] = [];
 
@@ -44,7 +45,7 @@ describe('a dynamic observer', () => {
     };
     const all = ['alive observer -', 'alive voter 1', 'alive voter 2', 'alive voter 3'];
     for (const run of [observer, ...ensemble.ids.map((id) => ensemble.run(id))]) {
-      await ensemble.until(async () => {
+      await until(async () => {
         const known = await statusesAt(run);
         return (
           known
@@ -55,9 +56,7 @@ describe('a dynamic observer', () => {
       });
     }
     await ensemble.part(observer);
-    await ensemble.until(async () =>
-      (await statusesAt(ensemble.run(1))).includes('left observer -'),
-    );
+    await until(async () => (await statusesAt(ensemble.run(1))).includes('left observer -'));
   });
 
   it('keeps its clients, their ephemerals and their writes when the leader dies', async () => {

@@ -1,6 +1,7 @@
-import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import { describe, expect, it, onTestFinished } from 'vitest';
 import { ensembleOf } from '../test-kit/ensemble.test-helper.ts';
 import { TestRun } from '../test-kit/running-server.test-helper.ts';
+import { until } from '../test-kit/waiting.test-helper.ts';
 
 const WORDS = '4lw.commands.whitelist=mntr,ftfl,apiv,lgif,csnp,rqld,ydld';
 
@@ -34,7 +35,7 @@ describe("ClickHouse Keeper's four-letter words", () => {
     expect(await table(run, 'lgif')).toMatchObject({ first_log_idx: 1, last_snapshot_idx: 0 });
     const slot = Number(await run.word('csnp'));
     expect(slot).toBe((await table(run, 'lgif')).last_committed_log_idx);
-    await vi.waitUntil(async () => (await table(run, 'lgif')).last_snapshot_idx === slot, 30_000);
+    await until(async () => (await table(run, 'lgif')).last_snapshot_idx === slot, 30_000);
     expect(Number(await run.word('csnp'))).toBe(slot);
     expect(await run.word('ydld')).toMatch(/^Failed/);
   });
@@ -46,10 +47,12 @@ describe("ClickHouse Keeper's four-letter words", () => {
     const leads = async () => /zk_server_state\tleader/.test(await run.word('mntr'));
     // A transfer is refused until the voters have reported that they are healthy.
     const repeat = (word: string, isLeader: boolean) =>
-      vi.waitUntil(async () => (await leads()) === isLeader || !(await run.word(word)), {
-        timeout: 30_000,
-        interval: 200,
-      });
+      expect
+        .poll(async () => (await leads()) === isLeader || !(await run.word(word)), {
+          timeout: 30_000,
+          interval: 200,
+        })
+        .toBe(true);
     await repeat('rqld', true);
     expect(await run.word('rqld')).toBe('Sent leadership request to leader.');
     await repeat('ydld', false);

@@ -4,6 +4,7 @@ import { escapePath } from '../base/testing/platform.test-helper.ts';
 import { TestCa } from '../security/tls/certificates.test-helper.ts';
 import { ensembleOf, type TestEnsemble } from '../test-kit/ensemble.test-helper.ts';
 import type { TestRun } from '../test-kit/running-server.test-helper.ts';
+import { until } from '../test-kit/waiting.test-helper.ts';
 
 const PATIENT = { timeout: 120_000, interval: 200 };
 const SLOW = { timeout: 600_000 };
@@ -22,9 +23,7 @@ async function reload(ensemble: TestEnsemble) {
 
 /** With two voters, every write needs the connection between them. */
 async function expectWrite(ensemble: TestEnsemble) {
-  await ensemble.until(
-    async () => (await (await ensemble.run(2).client()).create('/n', '', 2)) === 0,
-  );
+  await until(async () => (await (await ensemble.run(2).client()).create('/n', '', 2)) === 0);
 }
 
 async function expectRejoin(ensemble: TestEnsemble) {

@@ -1,9 +1,9 @@
 import { rmSync } from 'node:fs';
-import { createServer, connect as dial } from 'node:net';
 import { expect, it, onTestFinished } from 'vitest';
 import { connect } from '../entry/client.ts';
 import { TestNetwork } from '../test-kit/ensemble.test-helper.ts';
 import { freePorts, newDirectory, TestRun } from '../test-kit/running-server.test-helper.ts';
+import { TcpProxy } from '../test-kit/tcp-proxy.test-helper.ts';
 
 const PATIENT = { timeout: 30_000 };
 const SLOW = { timeout: 120_000 };
@@ -21,17 +21,11 @@ class Mapped {
   constructor(id: number, ports: number[]) {
     this.id = id;
     this.ports = ports;
-    const [bound = 0, , published] = ports;
-    const proxy = createServer((outer) => {
-      const inner = dial(bound, '127.0.0.1');
-      for (const socket of [outer, inner]) {
-        socket.on('error', () => {}).on('close', () => [outer.destroy(), inner.destroy()]);
-      }
-      outer.pipe(inner).pipe(outer);
-    }).listen(published, '127.0.0.1');
+    const [bound = 0, , published = 0] = ports;
+    const proxy = TcpProxy.start(() => bound, { port: published });
     onTestFinished(async () => {
       await this.stop();
-      proxy.close();
+      await (await proxy).close();
       rmSync(this.directory, { recursive: true });
     });
   }

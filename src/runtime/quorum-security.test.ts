@@ -17,6 +17,7 @@ import { encodeOperatorRequest } from '../server/operator-request.ts';
 import { pathBody, setBody } from '../server/server.test-helper.ts';
 import { ensembleOf, type TestEnsemble } from '../test-kit/ensemble.test-helper.ts';
 import { freePorts, type TestRun } from '../test-kit/running-server.test-helper.ts';
+import { until } from '../test-kit/waiting.test-helper.ts';
 import { RoleStart } from './startup/act.ts';
 
 const JAAS = `QuorumServer { a.DigestLoginModule required user_peer="secret"; };
@@ -104,8 +105,8 @@ it.each(['TLS', 'SASL'] as const)('enables %s by three rolling restarts', async 
       await ensemble.startServer(id);
       const run = ensemble.run(id);
       await run.server.serving();
-      await ensemble.until(async () => (await (await run.client()).create('/n', '', 2)) === 0);
-      await ensemble.until(async () => (await alive(run)) === 2);
+      await until(async () => (await (await run.client()).create('/n', '', 2)) === 0);
+      await until(async () => (await alive(run)) === 2);
     }
   }
   for (const purpose of Object.values(Purpose)) expect(await greet(ensemble, purpose)).toBeNull();
@@ -126,12 +127,12 @@ it.each(['TLS', 'SASL', 'TLS, SASL and a key file'])(
     const observer = await ensemble.join(lines);
     await observer.server.serving();
     expect(await (await observer.client()).call(Op.getData, pathBody('/large', false))).toBe(0);
-    await ensemble.until(async () => (await alive(observer)) === 4 && (await alive(first)) === 4);
+    await until(async () => (await alive(observer)) === 4 && (await alive(first)) === 4);
     const socket = createSocket('udp4').bind(0, '127.0.0.1');
     onTestFinished(() => void socket.close());
     const gossipPort = Number(/electionPort=(\d+)/.exec(await first.word('conf'))?.[1]);
     socket.send(Uint8Array.of(0x10, 0, 0, 0, 0), gossipPort, '127.0.0.1');
-    await ensemble.until(async () => /no_?key\S*\t1\n/i.test(await first.word('mntr')));
+    await until(async () => /no_?key\S*\t1\n/i.test(await first.word('mntr')));
   },
 );
 
@@ -162,12 +163,11 @@ it.each([
     JSON.parse(await ensemble.run(id).word('hlth')).service.reasons.find(
       (one) => one.code === code,
     );
-  await ensemble.until(async () => (await reasonAt(2))?.servers.join() === '1');
+  await until(async () => (await reasonAt(2))?.servers.join() === '1');
   // A server without a key closes the connection without giving a reason.
-  if (slip !== 'no key')
-    await ensemble.until(async () => (await reasonAt(1))?.servers.join() === '2');
+  if (slip !== 'no key') await until(async () => (await reasonAt(1))?.servers.join() === '2');
   await ensemble.stopServer(1);
-  await ensemble.until(async () => (await reasonAt(2)) === undefined);
+  await until(async () => (await reasonAt(2)) === undefined);
 });
 
 const SUPER = `DigestAuthenticationProvider.superDigest=super:${createHash('sha1').update('super:pw').digest('base64')}`;
@@ -175,9 +175,8 @@ const SUPER = `DigestAuthenticationProvider.superDigest=super:${createHash('sha1
 async function recoveryPlan(run: TestRun) {
   const client = await run.connect();
   const credentials = [{ scheme: 'digest', auth: 'super:pw' }];
-  client.send(encodeOperatorRequest(JSON.stringify({ command: 'plan-recovery', credentials })));
-  await client.closed;
-  return JSON.parse(new TextDecoder().decode(client.received)).result;
+  const request = encodeOperatorRequest(JSON.stringify({ command: 'plan-recovery', credentials }));
+  return JSON.parse(await client.ask(request)).result;
 }
 
 async function failedHandshakes(run: TestRun) {
@@ -206,12 +205,12 @@ it.each([
   await ensemble.startServer(3);
   const odd = ensemble.run(3);
   let plan: unknown;
-  await ensemble.until(async () => {
+  await until(async () => {
     plan = await recoveryPlan(odd);
     return plan !== undefined;
   });
   expect(plan).toMatchObject({ refusal: expect.stringMatching(/is running/) });
-  await ensemble.until(async () => (await failedHandshakes(odd)) === '1,2');
+  await until(async () => (await failedHandshakes(odd)) === '1,2');
 });
 
 it('is not recovered while its handshakes time out, but beside a proxy and a hung peer', async () => {
@@ -229,7 +228,7 @@ it('is not recovered while its handshakes time out, but beside a proxy and a hun
   onTestFinished(() => stall.mockRestore());
   await ensemble.startServer(3);
   const odd = ensemble.run(3);
-  await ensemble.until(async () => (await failedHandshakes(odd)) === '1,2');
+  await until(async () => (await failedHandshakes(odd)) === '1,2');
   expect((await recoveryPlan(odd)).refusal).toMatch(/is running/);
   const standIns = [(socket: Socket) => socket.destroy(), (socket: Socket) => socket.resume()];
   for (const [i, accept] of standIns.entries()) {
@@ -239,7 +238,7 @@ it('is not recovered while its handshakes time out, but beside a proxy and a hun
     server.listen(Number(ensemble.joinAddress(i + 1).split(':')[1]), '127.0.0.1');
     await once(server, 'listening');
   }
-  await ensemble.until(async () => (await recoveryPlan(odd)).refusal === null);
+  await until(async () => (await recoveryPlan(odd)).refusal === null);
 });
 
 it('installs a snapshot over TLS', async () => {
@@ -255,14 +254,14 @@ it('installs a snapshot over TLS', async () => {
       .filter((name) => name.endsWith('.qlog'))
       .sort()[0];
   const first = new Map(ensemble.ids.map((id) => [id, oldestSegment(id)]));
-  await ensemble.until(async () => {
+  await until(async () => {
     await client.call(Op.setData, setBody('/c', data));
     return ensemble.ids.every((id) => oldestSegment(id) !== first.get(id));
   });
   const observer = await ensemble.join(lines);
   await observer.said.times(1, 'receiving snapshot from peer');
   // The install closes client connections.
-  await ensemble.until(async () => (await (await observer.client()).create('/c/n', '', 2)) === 0);
+  await until(async () => (await (await observer.client()).create('/c/n', '', 2)) === 0);
 });
 
 it('admits only trusted server certificates, and a member only with its own', async () => {
@@ -321,7 +320,7 @@ it('disconnects a caller when its server id is given to another host', async () 
     writer.i64(-1);
   });
   expect(code).toBe(0);
-  await ensemble.until(() => socket.destroyed);
+  await until(() => socket.destroyed);
 });
 
 it("audits a write on the client's server only", async () => {

@@ -4,6 +4,7 @@ import { Err, Op } from '../protocol/constants.ts';
 import { createBody, pathBody, setBody } from '../server/server.test-helper.ts';
 import { TestEnsemble } from '../test-kit/ensemble.test-helper.ts';
 import type { Client, TestRun } from '../test-kit/running-server.test-helper.ts';
+import { until } from '../test-kit/waiting.test-helper.ts';
 
 /** Read-only mode begins after two seconds, and the other limits outlast a pause of the process. */
 const TIMING = ['tickTime=500', 'syncLimit=30', 'maxSessionTimeout=30000'];
@@ -20,9 +21,7 @@ async function lastOfThree(readOnlyMode: boolean): Promise<TestRun> {
   await client.create('/a', 'data');
   const [gone = 0, left = 0] = await ensemble.followers();
   const reader = await ensemble.run(left).client(30_000);
-  await ensemble.until(
-    async () => (await reader.call(Op.exists, pathBody('/a', false))) === Err.ok,
-  );
+  await until(async () => (await reader.call(Op.exists, pathBody('/a', false))) === Err.ok);
   await ensemble.stopServer(leader);
   await ensemble.stopServer(gone);
   return ensemble.run(left);
@@ -45,7 +44,7 @@ function withVersion(path: string): (writer: Writer) => void {
 describe('a server without a leader', () => {
   it('serves only reads, and only to clients that accept read-only mode, until there is a leader', async () => {
     const run = await lastOfThree(true);
-    await ensemble.until(async () => (await run.word('isro')) === 'ro');
+    await until(async () => (await run.word('isro')) === 'ro');
     expect(await run.word('srvr')).toContain(
       'READ-ONLY mode; serving only read-only clients\nLatency',
     );
@@ -71,7 +70,7 @@ describe('a server without a leader', () => {
     const other = ensemble.ids.find((id) => ensemble.find(id) === null) as number;
     await ensemble.startServer(other);
     await client.closed;
-    await ensemble.until(async () => (await run.word('isro')) === 'rw');
+    await until(async () => (await run.word('isro')) === 'rw');
     const again = await run.connect();
     expect(await again.openSession({ readOnly: true })).toMatchObject({ readOnly: false });
     expect(await again.create('/b')).toBe(Err.ok);
@@ -80,7 +79,7 @@ describe('a server without a leader', () => {
 
   it('ends a read-only session on request, or when its client is silent', async () => {
     const run = await lastOfThree(true);
-    await ensemble.until(async () => (await run.word('isro')) === 'ro');
+    await until(async () => (await run.word('isro')) === 'ro');
     const client = await readOnlyClient(run);
     expect(await client.call(Op.closeSession)).toBe(Err.ok);
     await client.closed;
@@ -104,21 +103,21 @@ describe('a server without a leader', () => {
     await ensemble.stopServer(gone);
     const session = await (await run.connect()).openSession({ readOnly: true, timeoutMs: 6_000 });
     await ensemble.stopServer(leader);
-    await ensemble.until(async () => (await run.word('isro')) === 'ro');
+    await until(async () => (await run.word('isro')) === 'ro');
     const resuming = { ...session, readOnly: true, lastZxidSeen: 1 };
     const resume = async () => (await run.connect()).openSession(resuming);
-    await ensemble.until(async () => (await resume()) !== null);
+    await until(async () => (await resume()) !== null);
     expect(await resume()).toMatchObject({ timeoutMs: 0, readOnly: true });
   });
 
   it('serves no client unless read-only mode is enabled', async () => {
     const run = await lastOfThree(false);
-    await ensemble.until(async () => (await run.word('isro')) === 'null');
+    await until(async () => (await run.word('isro')) === 'null');
     const client = await run.connect();
     expect(await client.openSession({ readOnly: true })).toBeNull();
     const other = ensemble.ids.find((id) => ensemble.find(id) === null) as number;
     await ensemble.startServer(other);
-    await ensemble.until(async () => (await run.word('isro')) === 'rw');
+    await until(async () => (await run.word('isro')) === 'rw');
     const opened = (await run.connect()).openSession({ readOnly: true });
     expect(await opened).toMatchObject({ readOnly: false });
   });

@@ -1,9 +1,9 @@
 import { rmSync } from 'node:fs';
-import { connect } from 'node:net';
 import { expect, it, onTestFinished } from 'vitest';
 import {
   freePort,
   freePorts,
+  isListening,
   newDirectory,
   Said,
   TestRun,
@@ -26,16 +26,6 @@ async function startAndStop(
   await expect(start).rejects.toThrow('enough');
 }
 
-function isOpen(port: number): Promise<boolean> {
-  return new Promise((resolve) => {
-    const socket = connect(port, '127.0.0.1', () => {
-      socket.destroy();
-      resolve(true);
-    });
-    socket.on('error', () => resolve(false));
-  });
-}
-
 it('a voter that waits for its peers can be stopped, and frees its port', async () => {
   const [port = 0, ...rest] = await freePorts(6);
   const lines = [
@@ -44,9 +34,9 @@ it('a voter that waits for its peers can be stopped, and frees its port', async 
   ];
   const all = ['clientPort=', 'clientPortAddress=', ...lines];
   await startAndStop(all, 'empty data directory: waiting for peers to bootstrap', async () => {
-    expect(await isOpen(port)).toBe(true);
+    expect(await isListening(port)).toBe(true);
   });
-  expect(await isOpen(port)).toBe(false);
+  expect(await isListening(port)).toBe(false);
 });
 
 it('an observer that finds no ensemble can be stopped too', async () => {

@@ -1,5 +1,6 @@
 import { Reader } from '../base/reader.ts';
 import { Writer } from '../base/writer.ts';
+import { FrameBuffer } from '../io/memory/frame-buffer.ts';
 import type { InstantPeer } from '../io/memory/instant-network.ts';
 
 /** One frame of the server, taken apart as far as every reply allows. */
@@ -12,33 +13,23 @@ export interface Frame {
 
 /** Cuts what a peer has received into whole frames; the first is the ConnectResponse. */
 export function rawFrames(peer: InstantPeer): Uint8Array[] {
-  return frameRanges(peer).map(([from, to]) => peer.received.slice(from, to));
+  return Array.from(new FrameBuffer().split(peer.received), (payload) => payload.slice());
 }
 
 /** Replies and notifications after the ConnectResponse. */
 export function replies(peer: InstantPeer): Frame[] {
-  // Tests call this after each of thousands of requests, and a reader for each frame is costly.
-  const reader = new Reader(peer.received);
-  return frameRanges(peer)
-    .slice(1)
-    .map(([from, to]) => {
-      reader.at = from;
-      const [xid, zxid, err] = [reader.i32(), reader.i64(), reader.i32()];
-      if (reader.at > to) throw new Error('a reply is shorter than its header');
-      return { xid, zxid, err, body: peer.received.slice(reader.at, to) };
-    });
+  return [...new FrameBuffer().split(peer.received)].slice(1).map(replyOf);
 }
 
-function frameRanges(peer: InstantPeer): [from: number, to: number][] {
-  const reader = new Reader(peer.received);
-  const ranges: [number, number][] = [];
-  while (reader.remaining >= 4) {
-    const length = reader.i32();
-    if (length > reader.remaining) break;
-    ranges.push([reader.at, reader.at + length]);
-    reader.skip(length);
-  }
-  return ranges;
+// Tests read all replies after each of thousands of requests, and a view for each frame is costly.
+const header = new Reader(new Uint8Array(16));
+
+export function replyOf(payload: Uint8Array): Frame {
+  if (payload.length < header.end) throw new Error('a reply is shorter than its header');
+  for (let i = 0; i < header.end; i++) header.bytes[i] = payload[i] as number;
+  header.at = 0;
+  const [xid, zxid, err] = [header.i32(), header.i64(), header.i32()];
+  return { xid, zxid, err, body: payload.slice(header.end) };
 }
 
 /** A frame with its length in front. */

@@ -10,6 +10,7 @@ import type {
 } from '../io/network.ts';
 import { NodeNetwork } from '../io/node/network.ts';
 import { freePorts, newDirectory, TestRun } from './running-server.test-helper.ts';
+import { until } from './waiting.test-helper.ts';
 
 /** A network that can drop all traffic. */
 export class TestNetwork implements Network {
@@ -96,10 +97,6 @@ async function newServerLines(
     return `server.${id}=${host}:${quorum}:${election}${role(id)};127.0.0.1:${client}${tls}`;
   });
 }
-
-const POLL_MS_MIN = 20;
-const POLL_MS_MAX = 200;
-const PATIENCE_MS = 60_000;
 
 /** An ensemble in this process. Each server has free ports and its own directory. */
 export class TestEnsemble {
@@ -204,7 +201,7 @@ export class TestEnsemble {
   /** Waits for a leader, and returns its id. */
   async leader(): Promise<number> {
     let found = 0;
-    await this.until(async () => {
+    await until(async () => {
       for (const [id, run] of this.runs) {
         if (this.networks.get(id)?.isDown === true) continue;
         if ((await run.word('mntr')).includes('zk_peer_state\tleading - broadcast')) found = id;
@@ -218,18 +215,6 @@ export class TestEnsemble {
   async followers(): Promise<number[]> {
     const leader = await this.leader();
     return [...this.runs.keys()].filter((id) => id !== leader);
-  }
-
-  /** Polls until the condition holds. */
-  async until(isSo: () => Promise<boolean> | boolean): Promise<void> {
-    const startedMs = Date.now();
-    while (!(await isSo())) {
-      const waitedMs = Date.now() - startedMs;
-      if (waitedMs > PATIENCE_MS) throw new Error(`it never came to be: ${isSo}`);
-      // Most conditions ask each server for `mntr`, which costs more than the work that they await.
-      const pauseMs = Math.min(POLL_MS_MIN + waitedMs / 5, POLL_MS_MAX);
-      await new Promise((resolve) => setTimeout(resolve, pauseMs));
-    }
   }
 
   async end(): Promise<void> {

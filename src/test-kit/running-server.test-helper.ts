@@ -10,6 +10,7 @@ import { loadConfig } from '../config/load.ts';
 import { formatProblem } from '../config/problem.ts';
 import { type RunningServer, startServer } from '../entry/server.ts';
 import { silentLogger } from '../io/logger.ts';
+import { FrameBuffer } from '../io/memory/frame-buffer.ts';
 import type { Network } from '../io/network.ts';
 import { NodeNetwork } from '../io/node/network.ts';
 import { ioThreadModule } from '../io/node/threads/threads.test-helper.ts';
@@ -19,6 +20,7 @@ import {
   connectRequest,
   createBody,
   type Frame,
+  replyOf,
   request,
 } from '../server/server.test-helper.ts';
 
@@ -52,6 +54,12 @@ export async function freePorts(count: number): Promise<number[]> {
 
 export async function freePort(): Promise<number> {
   return (await freePorts(1))[0] ?? 0;
+}
+
+export async function isListening(port: number): Promise<boolean> {
+  const client = await Client.connect('127.0.0.1', port).catch(() => null);
+  client?.destroy();
+  return client !== null;
 }
 
 /** The server's log messages, and a way to wait for one. */
@@ -153,10 +161,7 @@ export class TestRun {
 
   /** The answer to a four-letter word. */
   async word(word: string): Promise<string> {
-    const client = await this.connect();
-    client.send(new TextEncoder().encode(word));
-    await client.closed;
-    return new TextDecoder().decode(client.received);
+    return (await this.connect()).ask(word);
   }
 
   /** One figure of mntr. */
@@ -189,6 +194,7 @@ export class Client {
   isClosed = false;
   readonly closed: Promise<void>;
   private readonly arrived = new Writer();
+  private readonly frames = new FrameBuffer();
   private readonly socket: Socket;
   private wake: () => void = () => {};
   private taken = 0;
@@ -247,6 +253,13 @@ export class Client {
     this.socket.write(Buffer.concat(frames));
   }
 
+  /** Sends a request that needs no session, and returns all text until the connection ends. */
+  async ask(message: string | Uint8Array): Promise<string> {
+    this.socket.write(message);
+    await this.closed;
+    return new TextDecoder().decode(this.received);
+  }
+
   /** The error of the answer; `closed` if none comes. */
   async call(opcode: number, body?: (writer: Writer) => void): Promise<number | 'closed'> {
     this.send(request(++this.xid, opcode, body));
@@ -271,10 +284,7 @@ export class Client {
   /** The next reply or notification; null if the connection ends before. */
   async reply(): Promise<Frame | null> {
     const bytes = await this.frame();
-    if (bytes === null) return null;
-    const reader = new Reader(bytes);
-    const [xid, zxid, err] = [reader.i32(), reader.i64(), reader.i32()];
-    return { xid, zxid, err, body: bytes.slice(reader.at) };
+    return bytes === null ? null : replyOf(bytes);
   }
 
   destroy(): void {
@@ -283,22 +293,15 @@ export class Client {
 
   private async frame(): Promise<Uint8Array | null> {
     for (;;) {
-      const frame = this.wholeFrame();
+      // Not on arrival: text has no frames, and each append copies the bytes that are still unread.
+      if (this.taken < this.arrived.at) this.frames.append(this.received.subarray(this.taken));
+      this.taken = this.arrived.at;
+      const frame = this.frames.next();
       if (frame !== null || this.isClosed) return frame;
       await new Promise<void>((resolve) => {
         this.wake = resolve;
       });
     }
-  }
-
-  private wholeFrame(): Uint8Array | null {
-    const reader = new Reader(this.received.subarray(this.taken));
-    if (reader.remaining < 4) return null;
-    const length = reader.i32();
-    if (reader.remaining < length) return null;
-    const from = this.taken + 4;
-    this.taken = from + length;
-    return this.received.slice(from, this.taken);
   }
 }
 

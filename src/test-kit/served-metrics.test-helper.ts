@@ -4,6 +4,7 @@ import { Histogram } from '../base/summary.ts';
 import { NO_DROPS } from '../cluster/gossip/frames.ts';
 import { startHttp, superClient } from './http.test-helper.ts';
 import { memberOf, RawSession } from './tenants.test-helper.ts';
+import { until } from './waiting.test-helper.ts';
 
 export interface ServedMetric {
   /** Prometheus's type, or `text` for a line of `mntr` that is not a number. */
@@ -35,7 +36,7 @@ export async function servedMetrics(): Promise<Map<string, ServedMetric>> {
   await (await RawSession.open(run, 'super')).setPolicy({ tenants, paths });
   await (await RawSession.open(run, 'shop')).create('/full');
   addOptionalParts(status);
-  await vi.waitUntil(() => status.volume() !== null, 60_000);
+  await until(() => status.volume() !== null);
 
   const metrics = parsePrometheus((await http.get('/metrics')).text);
   addMntr(metrics, await run.word('mntr'));

@@ -1,39 +1,54 @@
-import { connect as connectTcp, createServer, type Server, type Socket } from 'node:net';
+import { once } from 'node:events';
+import { type AddressInfo, connect, createServer, type Server, type Socket } from 'node:net';
+import { createServer as createTlsServer, type TlsOptions } from 'node:tls';
+import { FrameBuffer } from '../io/memory/frame-buffer.ts';
+import { frame } from '../server/server.test-helper.ts';
+
+interface ProxyOptions {
+  /** The port to listen on. Default: any. */
+  readonly port?: number;
+  /** Accepts TLS, and forwards plaintext. */
+  readonly tls?: TlsOptions;
+  /** Carries the bytes between client and server. `cutAfter` and the counters then do nothing. */
+  readonly forward?: (near: Socket, far: Socket) => void;
+}
 
 /** A TCP proxy between a client and a server that injects network faults. */
-export class CuttingProxy {
+export class TcpProxy {
   private readonly links = new Set<{ readonly near: Socket; readonly far: Socket }>();
   private readonly server: Server;
-  private mode: 'pass' | 'refuse' | 'stall' = 'pass';
+  private isRefusing = false;
   /** Returns whether to forward the bytes to the server. */
   private onBytes: (bytes: Uint8Array) => boolean = () => true;
-  accepted = 0;
   /** The bytes that the server has sent. */
   replyBytes = 0;
   /** How often the client has sent bytes after it had received some. */
   roundTrips = 0;
 
-  private constructor(target: () => number) {
-    this.server = createServer((near) => {
-      this.accepted += 1;
-      near.on('error', () => {});
-      if (this.mode === 'refuse') {
-        near.destroy();
-        return;
-      }
-      this.join(near, connectTcp({ host: '127.0.0.1', port: target(), noDelay: true }));
-    });
+  private constructor(target: () => number, { tls, forward }: ProxyOptions) {
+    const accept = (near: Socket): void => {
+      if (this.isRefusing) return void near.destroy();
+      const far = connect({ host: '127.0.0.1', port: target(), noDelay: true });
+      this.link(near.setNoDelay(true), far);
+      if (forward === undefined) this.forward(near, far);
+      else forward(near, far);
+    };
+    this.server = tls === undefined ? createServer(accept) : createTlsServer(tls, accept);
   }
 
-  static async start(target: () => number): Promise<CuttingProxy> {
-    const proxy = new CuttingProxy(target);
-    await new Promise<void>((resolve) => proxy.server.listen(0, '127.0.0.1', resolve));
+  /** `target` gives the server's loopback port for each new connection. */
+  static async start(target: () => number, options: ProxyOptions = {}): Promise<TcpProxy> {
+    const proxy = new TcpProxy(target, options);
+    await once(proxy.server.listen(options.port ?? 0, '127.0.0.1'), 'listening');
     return proxy;
   }
 
+  get port(): number {
+    return (this.server.address() as AddressInfo).port;
+  }
+
   get address(): string {
-    const address = this.server.address();
-    return `127.0.0.1:${typeof address === 'object' && address !== null ? address.port : 0}`;
+    return `127.0.0.1:${this.port}`;
   }
 
   /** Closes every connection, but accepts new ones. */
@@ -45,21 +60,12 @@ export class CuttingProxy {
   }
 
   refuse(): void {
-    this.mode = 'refuse';
+    this.isRefusing = true;
     this.cut();
   }
 
   accept(): void {
-    this.mode = 'pass';
-    for (const { near, far } of this.links) {
-      near.resume();
-      far.resume();
-    }
-  }
-
-  /** Keeps connections open, and forwards nothing. */
-  stall(): void {
-    this.mode = 'stall';
+    this.isRefusing = false;
   }
 
   /**
@@ -89,30 +95,43 @@ export class CuttingProxy {
     await new Promise((resolve) => this.server.close(resolve));
   }
 
-  private join(near: Socket, far: Socket): void {
+  private link(near: Socket, far: Socket): void {
     const link = { near, far };
     this.links.add(link);
-    near.setNoDelay(true);
     const end = (): void => {
       this.links.delete(link);
       near.destroy();
       far.destroy();
     };
-    for (const socket of [near, far]) {
-      socket.on('error', end);
-      socket.on('close', end);
-    }
+    near.on('error', end).on('close', end);
+    // The client still gets what the server sent last.
+    far.on('error', end).on('close', () => near.end());
+  }
+
+  private forward(near: Socket, far: Socket): void {
     let isAnswered = true;
     near.on('data', (bytes) => {
       if (isAnswered) this.roundTrips += 1;
       isAnswered = false;
-      if (this.mode === 'stall') return;
       if (this.onBytes(bytes)) far.write(bytes);
     });
     far.on('data', (bytes) => {
       isAnswered = true;
       this.replyBytes += bytes.length;
-      if (this.mode !== 'stall') near.write(bytes);
+      near.write(bytes);
     });
   }
+}
+
+/** Calls `take` with the payload of each frame. The first is the handshake. */
+export function onFrames(socket: Socket, take: (payload: Buffer, isFirst: boolean) => void): void {
+  const input = new FrameBuffer();
+  let frames = 0;
+  socket.on('data', (bytes: Buffer) => {
+    for (const payload of input.split(bytes)) take(Buffer.from(payload), frames++ === 0);
+  });
+}
+
+export function framed(payload: Uint8Array): Uint8Array {
+  return frame((writer) => writer.raw(payload));
 }

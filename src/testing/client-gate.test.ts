@@ -44,7 +44,7 @@ describe.each([
     const { server, zk } = await setUp(1_000);
     await zk.connected();
     server.partitionClient(zk);
-    await vi.waitFor(() => expect(zk.state).toBe('lost'), 30_000);
+    await expect.poll(() => zk.state, { timeout: 30_000 }).toBe('lost');
     await expect(zk.connected({ timeoutMs: 100 })).rejects.toThrow('OperationTimeout');
     server.heal();
     await zk.connected();

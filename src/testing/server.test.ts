@@ -66,7 +66,9 @@ describe('a server for tests', () => {
     zk.onState(({ state }) => states.push(state));
     await server.expire(zk);
     expect(await other.exists('/e')).toBe(null);
-    await vi.waitFor(() => expect(states).toEqual(['suspended', 'lost', 'connected']), 30_000);
+    await expect
+      .poll(() => states, { timeout: 30_000 })
+      .toEqual(['suspended', 'lost', 'connected']);
     await expect(server.expire(12_345n)).rejects.toThrow('session 0x3039 does not exist');
   });
 

@@ -1,13 +1,15 @@
 /** The commands that change an archive. */
+
 import { mkdirSync, readdirSync, renameSync } from 'node:fs';
 import { vi } from 'vitest';
 import { escapePath } from '../../src/base/testing/platform.test-helper.ts';
 import { connect } from '../../src/entry/client.ts';
 import { TestRun } from '../../src/test-kit/running-server.test-helper.ts';
+import { until } from '../../src/test-kit/waiting.test-helper.ts';
 import type { SweepRow } from './contract.ts';
 import { asSuper, awaitingEffect } from './operator-rows.ts';
 import { atFileWrite } from './stops.ts';
-import { PATIENTLY, SERVER_CONFIG, type SweepTestbed } from './testbed.ts';
+import { SERVER_CONFIG, type SweepTestbed } from './testbed.ts';
 
 const HOUR_MS = 3_600_000;
 const MISSING = 'the archive is missing or is another one; uploads have stopped';
@@ -27,7 +29,7 @@ function startArchiving({ files }: SweepTestbed, archive: string): Promise<TestR
 async function writeHistory(testbed: SweepTestbed, archive: string): Promise<void> {
   const run = await startArchiving(testbed, archive);
   const zk = await connect(`127.0.0.1:${run.server.port}`);
-  await vi.waitUntil(() => objectsIn(archive).some((name) => name.endsWith('.host')), PATIENTLY);
+  await until(() => objectsIn(archive).some((name) => name.endsWith('.host')));
   await zk.close();
   await run.end(true);
 }
@@ -65,7 +67,7 @@ const begin: SweepRow = {
     testbed.cleanups.push(() => run.end());
     testbed.relay.port = run.server.port;
     await testbed.offline('create', '/later', '', ...asSuper(testbed));
-    await vi.waitUntil(() => run.said.count(MISSING) > 0, PATIENTLY);
+    await until(() => run.said.count(MISSING) > 0);
     return asSuper(testbed);
   },
 };

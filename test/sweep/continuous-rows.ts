@@ -1,10 +1,10 @@
 /** The commands that run until a signal ends them. */
-import { vi } from 'vitest';
+
 import { Kept } from '../../src/cli/terminal.test-helper.ts';
+import { until } from '../../src/test-kit/waiting.test-helper.ts';
 import type { SweepRow } from './contract.ts';
 import { createApp, SMALL_BATCHES } from './server-rows.ts';
 import { atFileWrite, atServerWrite, type Stopper, survivesInterrupt } from './stops.ts';
-import { PATIENTLY } from './testbed.ts';
 
 const CONTINUOUS = { kind: 'steps', runsUntilSignal: true } as const;
 
@@ -23,7 +23,7 @@ const whileFollowing: Stopper = async (testbed, args, stop) => {
     change ??= zk.multi().create('/app/added').setData('/app', 'new').delete('/app/state').commit();
     return onWrite();
   };
-  await vi.waitUntil(() => hasEnded || kept.out.includes('following until'), PATIENTLY);
+  await until(() => hasEnded || kept.out.includes('following until'));
   await change;
   survivesInterrupt(others);
   return stopped;

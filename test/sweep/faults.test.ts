@@ -24,7 +24,7 @@ import { intercepted, plain, raise, treeOf } from '../../src/test-kit/subtree.te
 import { ARCHIVE_ROWS } from './archive-rows.ts';
 import { createApp, loseApp, SMALL_BATCHES } from './server-rows.ts';
 import { atServerWrite, BIN } from './stops.ts';
-import { login, only, PATIENTLY, SweepTestbed } from './testbed.ts';
+import { login, only, SweepTestbed } from './testbed.ts';
 
 const READABLE = [...only('app'), { scheme: 'world', id: 'anyone', perms: 1 }];
 
@@ -208,7 +208,7 @@ it('a relative time is refused after an unguarded undo from an archive', () => {
     for (const path of ['/app/config', '/app/queue', '/end'])
       await testbed.zk.createRecursive(path);
     const logged = async () => (await runWithStdio(['log', archive])).out;
-    await expect.poll(logged, PATIENTLY).toContain('/end');
+    await expect.poll(logged).toContain('/end');
     expect((await killed(testbed, args, 2)).code).toBeNull();
     expect(Object.keys(await testbed.znodes()).join()).not.toContain('guard');
     expect((await quoll(testbed, ...args.with(5, '1ms'))).err).toMatch(/unfinished.*--until 0x/);

@@ -1,11 +1,12 @@
 /** The commands that change an ensemble or its sessions. */
+
 import { dirname } from 'node:path';
-import { vi } from 'vitest';
 import { connect } from '../../src/entry/client.ts';
 import { TestEnsemble } from '../../src/test-kit/ensemble.test-helper.ts';
+import { until } from '../../src/test-kit/waiting.test-helper.ts';
 import type { SweepRow } from './contract.ts';
 import { atServerWrite } from './stops.ts';
-import { login, PATIENTLY, SERVER_CONFIG, type SweepTestbed } from './testbed.ts';
+import { login, SERVER_CONFIG, type SweepTestbed } from './testbed.ts';
 
 const REPEATABLE = { stopper: atServerWrite, kind: 'repeatable' } as const;
 
@@ -32,7 +33,7 @@ export function awaitingEffect(
     kind: 'repeatable',
     stopper: atServerWrite,
     async observe(testbed) {
-      if (testbed.relay.delivered > 0) await vi.waitUntil(() => isDone(testbed), PATIENTLY);
+      if (testbed.relay.delivered > 0) await until(() => isDone(testbed));
       else if (!(await isDone(testbed))) return { effect: 'none' };
       return { effect: 'done' };
     },

@@ -1,8 +1,10 @@
 /** The commands that repair an ensemble after the loss of data directories. */
+
 import { existsSync, renameSync, rmSync } from 'node:fs';
 import { expect } from 'vitest';
 import { runWithStdio } from '../../src/cli/stdio.test-helper.ts';
 import type { TestEnsemble } from '../../src/test-kit/ensemble.test-helper.ts';
+import { until } from '../../src/test-kit/waiting.test-helper.ts';
 import type { SweepRow } from './contract.ts';
 import { asSuper, awaitingEffect, startEnsemble } from './operator-rows.ts';
 import type { SweepTestbed } from './testbed.ts';
@@ -23,7 +25,7 @@ async function wipe(ensemble: TestEnsemble, id: number): Promise<void> {
 /** The start completes only once the command has given the server an ensemble. */
 function startWaiting(testbed: SweepTestbed, ensemble: TestEnsemble, id: number): void {
   void ensemble.startServer(id);
-  testbed.cleanups.push(() => ensemble.until(() => ensemble.find(id) !== null));
+  testbed.cleanups.push(() => until(() => ensemble.find(id) !== null));
 }
 
 /** Whether the server has set its data aside, and serves `/app` as it was created. */
@@ -64,7 +66,7 @@ function recover(): SweepRow {
       ensemble = await withZnode(testbed);
       await Promise.all([2, 3].map((id) => wipe(ensemble, id)));
       for (const id of [2, 3]) startWaiting(testbed, ensemble, id);
-      await ensemble.until(async () => {
+      await until(async () => {
         const { code, out } = await runWithStdio(['recover', '--dry-run', ...asSuper(testbed)]);
         return code === 0 && !out.includes('unreachable');
       });
@@ -90,7 +92,7 @@ function resolve(): SweepRow {
       startWaiting(testbed, ensemble, 1);
       const args = ['--keep', 'new', ...asSuper(testbed)];
       // Without a confirmation, it only shows the sides.
-      await ensemble.until(async () => /2,3/.test((await runWithStdio(['resolve', ...args])).out));
+      await until(async () => /2,3/.test((await runWithStdio(['resolve', ...args])).out));
       return ['--yes', ...args];
     },
   };

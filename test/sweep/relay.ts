@@ -1,8 +1,8 @@
-import { once } from 'node:events';
-import { type AddressInfo, connect, createServer, type Server, type Socket } from 'node:net';
+import type { Socket } from 'node:net';
 import { Op } from '../../src/protocol/constants.ts';
 import { traitsOf } from '../../src/protocol/traits.ts';
 import { readOperatorRequest } from '../../src/server/operator-request.ts';
+import { framed, onFrames, TcpProxy } from '../../src/test-kit/tcp-proxy.test-helper.ts';
 
 /** `drop` and `loseReply` end the connection: before the server gets the write, or afterwards. */
 export type Treatment = 'pass' | 'drop' | 'loseReply';
@@ -14,37 +14,21 @@ export class WriteRelay {
   onWrite: () => Treatment = () => 'pass';
   /** Called when the server has answered all that it got on the connection that is ended. */
   onCut: () => void = () => {};
-  isRefusing = false;
   /** The writes that it has passed to the server. */
   delivered = 0;
   /** The server's. */
-  port: number;
-  private readonly server: Server;
-  private readonly sockets = new Set<Socket>();
-
-  private constructor(port: number) {
-    this.port = port;
-    this.server = createServer({ noDelay: true }, (client) => this.accept(client));
-  }
+  port = 0;
+  proxy!: TcpProxy;
 
   static async start(port: number): Promise<WriteRelay> {
-    const relay = new WriteRelay(port);
-    await once(relay.server.listen(0, '127.0.0.1'), 'listening');
+    const relay = new WriteRelay();
+    relay.port = port;
+    relay.proxy = await TcpProxy.start(() => relay.port, { forward: relay.forward.bind(relay) });
     return relay;
   }
 
   get address(): string {
-    return `127.0.0.1:${(this.server.address() as AddressInfo).port}`;
-  }
-
-  disconnect(): void {
-    for (const socket of this.sockets) socket.destroy();
-    this.sockets.clear();
-  }
-
-  close(): void {
-    this.disconnect();
-    this.server.close();
+    return this.proxy.address;
   }
 
   private treatWrite(): Treatment {
@@ -53,13 +37,7 @@ export class WriteRelay {
     return treatment;
   }
 
-  private accept(client: Socket): void {
-    const server = connect({ port: this.port, host: '127.0.0.1', noDelay: true });
-    const end = (): void => void [client.destroy(), server.destroy()];
-    for (const socket of [client, server]) this.sockets.add(socket.on('error', end));
-    client.on('close', end);
-    server.on('close', () => client.end());
-    if (this.isRefusing) end();
+  private forward(client: Socket, server: Socket): void {
     client.once('data', (first: Buffer) => {
       const request = readOperatorRequest(
         new DataView(first.buffer, first.byteOffset),
@@ -90,17 +68,17 @@ export class WriteRelay {
     };
     onFrames(client, (frame, isHandshake) => {
       if (isEnding) return;
-      const isWrite = !isHandshake && isWriteOpcode(frame.readInt32BE(8));
+      const isWrite = !isHandshake && isWriteOpcode(frame.readInt32BE(4));
       const treatment = isWrite ? this.treatWrite() : 'pass';
       isEnding = treatment !== 'pass';
       if (treatment === 'drop') return cutIfAnswered();
-      if (isWrite) unanswered.add(frame.readInt32BE(4));
-      server.write(frame);
+      if (isWrite) unanswered.add(frame.readInt32BE(0));
+      server.write(framed(frame));
     });
     onFrames(server, (frame) => {
-      unanswered.delete(frame.readInt32BE(4));
+      unanswered.delete(frame.readInt32BE(0));
       if (isEnding) cutIfAnswered();
-      else client.write(frame);
+      else client.write(framed(frame));
     });
     client.emit('data', first);
   }
@@ -108,17 +86,4 @@ export class WriteRelay {
 
 function isWriteOpcode(opcode: number): boolean {
   return opcode !== Op.closeSession && traitsOf(opcode)?.kind === 'write';
-}
-
-function onFrames(socket: Socket, take: (frame: Buffer, isFirst: boolean) => void): void {
-  let rest = Buffer.alloc(0);
-  let frames = 0;
-  socket.on('data', (bytes: Buffer) => {
-    rest = Buffer.concat([rest, bytes]);
-    while (rest.length >= 4 && rest.length >= 4 + rest.readInt32BE(0)) {
-      const frame = rest.subarray(0, 4 + rest.readInt32BE(0));
-      rest = rest.subarray(frame.length);
-      take(frame, frames++ === 0);
-    }
-  });
 }

@@ -62,8 +62,7 @@ export async function atServerWrite(
     if (how === 'failure') return;
     textAtKill = kept.out + kept.err;
     cpSync(files, `${files}.killed`, { recursive: true });
-    relay.isRefusing = true;
-    relay.disconnect();
+    relay.proxy.refuse();
     for (const client of clients) void client.close();
   };
   try {
@@ -75,7 +74,7 @@ export async function atServerWrite(
   } finally {
     Client.prototype.connected = connected;
     relay.onWrite = () => 'pass';
-    relay.isRefusing = false;
+    relay.proxy.accept();
   }
 }
 

@@ -18,8 +18,6 @@ export const SERVER_CONFIG: readonly string[] = [
   'preAllocSize=1024',
 ];
 
-export const PATIENTLY = { timeout: 60_000, interval: 50 } as const;
-
 export const login = (user: string): string => `digest:${user}:${PASSWORD}`;
 
 export function only(user: string): AclEntry[] {
@@ -63,7 +61,7 @@ export class SweepTestbed {
       return await use(testbed);
     } finally {
       for (const cleanup of testbed.cleanups.reverse()) await cleanup();
-      testbed.relay.close();
+      await testbed.relay.proxy.close();
       await zk.close();
       await testbed.run.end();
     }

@@ -6,6 +6,7 @@ import { buffer } from 'node:stream/consumers';
 import { afterAll, beforeAll, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { connect } from '../../entry/client.ts';
 import { newDirectory, Said, TestRun } from '../../test-kit/running-server.test-helper.ts';
+import { until } from '../../test-kit/waiting.test-helper.ts';
 import { runWithStdio } from '../stdio.test-helper.ts';
 
 type Reply = readonly [status: number, body: string];
@@ -123,7 +124,7 @@ beforeAll(async () => {
   for (const path of ['/a', '/b', '/c']) {
     await client.create(path);
     zxids.push(`0x${(await client.exists(path))?.czxid.toString(16)}`);
-    await vi.waitUntil(() => logOf(zxids.at(-1)), { timeout: 60_000, interval: 10 });
+    await until(() => logOf(zxids.at(-1)));
   }
   await client.close();
   await run.end();

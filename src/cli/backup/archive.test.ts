@@ -14,6 +14,7 @@ import { Archive } from '../../archive/archive.ts';
 import { escapePath, withSlashes } from '../../base/testing/platform.test-helper.ts';
 import { connect } from '../../entry/client.ts';
 import { newDirectory, TestRun } from '../../test-kit/running-server.test-helper.ts';
+import { until } from '../../test-kit/waiting.test-helper.ts';
 import { runWithStdio } from '../stdio.test-helper.ts';
 
 const KEY = `${'k'.repeat(42)}A=`;
@@ -38,13 +39,10 @@ async function write(lines: string[], directory: string, paths: string[]): Promi
     await client.create(path, `data of ${path}`);
     created.push(`0x${(await client.exists(path))?.czxid.toString(16)}`);
     const history = lines[0]?.split('=')[1] as string;
-    await vi.waitFor(
-      async () => {
-        const listed = JSON.parse((await quoll('archive', 'list', history, '--json')).out);
-        expect(listed.at(-1).ranges.at(-1).to.zxid).toBe(created.at(-1));
-      },
-      { timeout: 30_000, interval: 20 },
-    );
+    await until(async () => {
+      const listed = JSON.parse((await quoll('archive', 'list', history, '--json')).out || '[]');
+      return listed.at?.(-1)?.ranges.at(-1)?.to.zxid === created.at(-1);
+    }, 30_000);
   }
   expect(await run.figure('quoll_archive_uploader')).toBe(1);
   await client.close();
@@ -102,8 +100,8 @@ it('restores the newest state, or that at a zxid or a time', async () => {
   const { time } = JSON.parse((await quoll('log', archive, '--path', '/b', '--json')).out);
   // The text after file:// is a literal path, which must begin with a slash.
   const url = process.platform === 'win32' ? archive : `file://${archive}/`;
-  for (const until of [zxids[1], time]) {
-    const { out } = await quoll('restore', url, '--until', until, '--dry-run');
+  for (const end of [zxids[1], time]) {
+    const { out } = await quoll('restore', url, '--until', end, '--dry-run');
     expect(out).toContain(`zxid ${zxids[1]}, `);
   }
   const beyond = await quoll('restore', archive, '--until', '0x999', '--dry-run');
@@ -209,7 +207,7 @@ it('fails to list a history that has nothing to restore', async () => {
 it('writes nothing to an empty mount point until the operator begins a new archive', async () => {
   const [archive, directory] = [`${root}/mount`, `${root}/mounting`];
   const lines = [...settings(archive), '4lw.commands.whitelist=*'];
-  const wait = (check: () => Promise<void>) => vi.waitFor(check, { timeout: 30_000, interval: 20 });
+  const wait = <T>(read: () => T) => expect.poll(read, { timeout: 30_000, interval: 20 });
   await write(lines, directory, ['/before']);
   for (const isRunning of [false, true]) {
     const unmount = () => {
@@ -221,9 +219,9 @@ it('writes nothing to an empty mount point until the operator begins a new archi
     const server = ['--server', `127.0.0.1:${run.server.port}`];
     const begin = ['archive', 'begin', '--data-dir', `${directory}/data`, ...server];
     if (isRunning) {
-      await wait(async () => expect(await run.figure('quoll_archive_uploads')).toBeGreaterThan(2));
+      await wait(() => run.figure('quoll_archive_uploads')).toBeGreaterThan(2);
       expect((await quoll(...begin)).err).toContain('does not report a missing archive');
-      await wait(async () => expect(filesOf(archive, '.host')).toHaveLength(2));
+      await wait(() => filesOf(archive, '.host')).toHaveLength(2);
       unmount();
     }
     const client = await connect(`127.0.0.1:${run.server.port}`);
@@ -234,14 +232,14 @@ it('writes nothing to an empty mount point until the operator begins a new archi
     expect(status.out).not.toContain('up to date');
     expect(readdirSync(archive)).toEqual([]);
     expect((await quoll(...begin)).code).toBe(0);
-    await wait(async () => expect((await quoll('status', ...server)).out).toContain('up to date'));
+    await wait(async () => (await quoll('status', ...server)).out).toContain('up to date');
     expect((await quoll('archive', 'verify', archive)).out).toContain(
       `${isRunning ? 7 : 6} znodes`,
     );
     await wait(async () => {
       const [{ hosts }] = JSON.parse((await quoll('archive', 'list', archive, '--json')).out);
-      expect(hosts).toEqual([hostname()]);
-    });
+      return hosts;
+    }).toEqual([hostname()]);
     await client.close();
     await run.end(true);
   }

@@ -4,10 +4,11 @@ import { connect } from '../../entry/client.ts';
 import { Op } from '../../protocol/constants.ts';
 import { Connection } from '../../server/connection.ts';
 import { pathBody } from '../../server/server.test-helper.ts';
-import { ensembleOf, type TestEnsemble } from '../../test-kit/ensemble.test-helper.ts';
+import { ensembleOf } from '../../test-kit/ensemble.test-helper.ts';
 import { HTTP_LINES, HttpClient, startHttp } from '../../test-kit/http.test-helper.ts';
 import type { TestRun } from '../../test-kit/running-server.test-helper.ts';
 import { httpAs, memberOf, RawSession } from '../../test-kit/tenants.test-helper.ts';
+import { until } from '../../test-kit/waiting.test-helper.ts';
 import { runWithStdio } from '../stdio.test-helper.ts';
 
 const SLOW = { timeout: 30_000 };
@@ -23,8 +24,8 @@ async function clientOf(run: TestRun, user: string) {
 }
 
 /** A server answers a member once it has verified it. */
-function untilAllAnswer(ensemble: TestEnsemble, run: TestRun): Promise<void> {
-  return ensemble.until(async () => (await quoll('sessions', run)).code === 0);
+function untilAllAnswer(run: TestRun): Promise<void> {
+  return until(async () => (await quoll('sessions', run)).code === 0);
 }
 
 /** Repeats `step` while `work` runs. */
@@ -47,7 +48,7 @@ it('shows and ends the clients of other servers, without a policy', async () => 
   const [shop, idle] = [await clientOf(two, 'shop'), await clientOf(three, 'idle\x1b[2J')];
   await shop.create('/held', '', { ephemeral: true });
   await idle.sync('/');
-  for (const run of [one, three]) await untilAllAnswer(ensemble, run);
+  for (const run of [one, three]) await untilAllAnswer(run);
 
   const read = (i: number) => shop.exists(`/app/${i}`);
   const top = JSON.parse((await during(read, quoll('top --json', one))).out);
@@ -95,12 +96,12 @@ it('covers dynamic observers, names those that it cannot ask, and refuses to run
   await clientOf(observer, 'far');
   const listed = async () => JSON.parse((await quoll('sessions --match far --json', member)).out);
   // A second listing would lack the session if the observer answered too late.
-  const { id, client } = await vi.waitUntil(async () => {
+  const { id, client } = await until(async () => {
     const { sessions } = await listed();
     return sessions.length === 1 && sessions[0];
-  }, 60_000);
+  });
   expect(client).toMatchObject({ identity: 'digest:far', server: /^observer-/ });
-  await untilAllAnswer(ensemble, member);
+  await untilAllAnswer(member);
   const top = JSON.parse((await quoll('top --json', member)).out);
   expect(top).toMatchObject({ servers: 4, missing: [], identity: [{ name: 'digest:far' }] });
 

@@ -7,6 +7,7 @@ import { connect } from '../../entry/client.ts';
 import { startServer } from '../../entry/testing.ts';
 import { newDirectory } from '../../test-kit/running-server.test-helper.ts';
 import { build, contents } from '../../test-kit/subtree.test-helper.ts';
+import { until } from '../../test-kit/waiting.test-helper.ts';
 import { runWithStdio } from '../stdio.test-helper.ts';
 
 const [server, other] = await Promise.all([startServer(), startServer()]);
@@ -224,7 +225,7 @@ describe('edit', () => {
     const gate = `${directory}/${name}`;
     const wait = `touch "${gate}"; while [ -e "${gate}" ]; do sleep 0.02; done`;
     const { path, result } = await edit('old', 'mine', wait);
-    await vi.waitUntil(() => existsSync(gate), 30_000);
+    await until(() => existsSync(gate), 30_000);
     await race(path);
     rmSync(gate);
     const { code, out, err } = await result;

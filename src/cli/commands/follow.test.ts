@@ -1,5 +1,5 @@
 import { PassThrough, Readable } from 'node:stream';
-import { afterAll, expect, it, vi } from 'vitest';
+import { afterAll, expect, it } from 'vitest';
 import { Prng } from '../../base/prng.ts';
 import { connect } from '../../entry/client.ts';
 import { startServer } from '../../entry/testing.ts';
@@ -13,7 +13,6 @@ const streaming = await startServer({ config });
 const watching = await startServer({ config: { ...config, 'quoll.historyBytes': 0 } });
 const target = await startServer({ config });
 const there = await connect(target.connectString);
-const WAIT = { timeout: 60_000 };
 
 afterAll(async () => {
   await there.close();
@@ -25,7 +24,7 @@ async function follow(server: typeof target, from: string, to: string, ...flags:
   const others = process.listeners('SIGTERM');
   const args = ['cp', server.connectString + from, target.connectString + to, '--follow', ...flags];
   const ended = runWithStdio(args, { kept });
-  await vi.waitFor(() => expect(kept.out + kept.err).toMatch(/following|error: |dry run/), WAIT);
+  await expect.poll(() => kept.out + kept.err).toMatch(/following|error: |dry run/);
   const stop = (signal: NodeJS.Signals = 'SIGTERM') => {
     for (const listener of process.listeners('SIGTERM'))
       if (!others.includes(listener)) listener(signal);
@@ -82,7 +81,7 @@ it('shows what --overwrite deletes in a dry run, and asks on a terminal', async 
     input: silent,
     kept,
   });
-  await vi.waitFor(() => expect(kept.err).toContain('Type "yes"'), WAIT);
+  await expect.poll(() => kept.err).toContain('Type "yes"');
   for (const one of process.listeners('SIGINT')) if (!others.includes(one)) one('SIGINT');
   expect(await waiting).toMatchObject({ code: 1, err: expect.stringContaining('interrupted') });
   expect(await contents(there, '/tenants')).toEqual(before);
@@ -103,7 +102,7 @@ it.each([
   });
   const { stop, kept } = await follow(server, '/held', to, '--overwrite');
   const ended = stop();
-  await vi.waitFor(() => expect(kept.err).toContain('still following'), WAIT);
+  await expect.poll(() => kept.err).toContain('still following');
   await zk.setData('/held/orders', '2');
   await zk.close();
   expect(await ended).toMatchObject({ code: 0 });
@@ -150,7 +149,7 @@ it.each([
     if (i % 100 === 50) await (i % 200 === 50 ? server : target).restart();
   }
   await zk.create('/app/last');
-  await vi.waitFor(async () => expect(await there.exists(`${to}/last`)).not.toBeNull(), WAIT);
+  await expect.poll(() => there.exists(`${to}/last`)).not.toBeNull();
   const { code, out, err } = await stop();
   expect([code, out], err).toEqual([0, expect.stringContaining('equals the source')]);
   expect(err).toContain('still have ephemeral znodes');
@@ -168,7 +167,7 @@ it('reads the source again after its session has expired', async () => {
   await watching.expire(((zk.sessionId >> 56n) << 56n) | BigInt(zk.lastZxid));
   for (const path of ['/expiring/first', '/expiring/second']) {
     await zk.create(path);
-    await vi.waitFor(async () => expect(await there.exists(path)).not.toBeNull(), WAIT);
+    await expect.poll(() => there.exists(path)).not.toBeNull();
   }
   expect(await stop()).toMatchObject({ code: 0 });
   await zk.close();

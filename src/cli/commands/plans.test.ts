@@ -241,7 +241,7 @@ it('reports the guard of a killed command before its session expires', async () 
   await killed.write({ opcode: Op.guard, path: '/source', label: 'cp', action: 0 });
   killed.client.destroy();
   const status = async () => (await quoll('status', ...AS_SUPER)).out;
-  await vi.waitFor(async () => expect(await status()).toContain('Abandoned, unless'), 30_000);
+  await expect.poll(() => status(), { timeout: 30_000 }).toContain('Abandoned, unless');
   await quoll('undo', '/source', '--release', ...AS_SHOP);
 });
 

@@ -1,8 +1,8 @@
-import { once } from 'node:events';
-import { type AddressInfo, createConnection, createServer, type Socket } from 'node:net';
+import type { Socket } from 'node:net';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { connect } from '../../entry/client.ts';
 import { startServer } from '../../entry/testing.ts';
+import { framed, onFrames, TcpProxy } from '../../test-kit/tcp-proxy.test-helper.ts';
 import { runWithStdio } from '../stdio.test-helper.ts';
 import { createAncestors } from '../tenants/actions.ts';
 import { Kept } from '../terminal.test-helper.ts';
@@ -18,43 +18,27 @@ const server = await startServer();
 const zk = await connect(server.connectString);
 let roundTrips = 0;
 
-function onFrames(socket: Socket, onFrame: (frame: Buffer) => void): void {
-  let input = Buffer.alloc(0);
-  socket.on('error', () => socket.destroy());
-  socket.on('data', (chunk: Buffer) => {
-    input = Buffer.concat([input, chunk]);
-    while (input.length >= 4 && input.length >= 4 + input.readInt32BE()) {
-      const length = 4 + input.readInt32BE();
-      onFrame(input.subarray(0, length));
-      input = input.subarray(length);
-    }
-  });
-}
-
 /** Holds the replies until every request has one, as a long link does, and counts those turns. */
-const proxy = createServer({ noDelay: true }, (client) => {
-  const upstream = createConnection({ host: '127.0.0.1', port: server.port, noDelay: true });
-  const held: Buffer[] = [];
+function forward(client: Socket, upstream: Socket): void {
+  const held: Uint8Array[] = [];
   let requests = 0;
   onFrames(client, (frame) => {
     if (requests++ === 0) roundTrips++;
-    upstream.write(frame);
+    upstream.write(framed(frame));
   });
   onFrames(upstream, (frame) => {
-    if (held.push(frame) < requests) return;
+    if (held.push(framed(frame)) < requests) return;
     requests = 0;
     client.write(Buffer.concat(held.splice(0)));
   });
-  client.on('close', () => upstream.destroy());
-  upstream.on('close', () => client.end());
-});
+}
 
-const address = (): string => `127.0.0.1:${(proxy.address() as AddressInfo).port}`;
+const proxy = await TcpProxy.start(() => server.port, { forward });
 
 async function counted(line: string, max = ROUND_TRIPS_MAX): Promise<string> {
   roundTrips = 0;
   const { code, out, err } = await runWithStdio(
-    line.split(' ').toSpliced(1, 0, '--server', address()),
+    line.split(' ').toSpliced(1, 0, '--server', proxy.address),
   );
   expect(code, err).toBe(0);
   expect(roundTrips).toBeGreaterThan(1);
@@ -63,13 +47,12 @@ async function counted(line: string, max = ROUND_TRIPS_MAX): Promise<string> {
 }
 
 beforeAll(async () => {
-  await once(proxy.listen(0, '127.0.0.1'), 'listening');
   await Promise.all(IN_ORDER.map((path) => zk.create(path, 'text')));
   await zk.createRecursive(DEEP, '');
 });
 
 afterAll(async () => {
-  proxy.close();
+  await proxy.close();
   await zk.close();
   await server.close();
 });
@@ -112,7 +95,7 @@ it('mv carries a quota to a deep path in as few round trips', async () => {
 });
 
 it("a tenant policy's parents are created together", async () => {
-  const client = await connect(address());
+  const client = await connect(proxy.address);
   const paths = { [`/tenants${DEEP}/shop`]: { access: {} } };
   roundTrips = 0;
   await createAncestors(client, { tenants: [], paths }, new Kept().terminal);

@@ -5,6 +5,7 @@ import { pathBody } from '../../server/server.test-helper.ts';
 import { ensembleOf } from '../../test-kit/ensemble.test-helper.ts';
 import { digestOf, type TestRun } from '../../test-kit/running-server.test-helper.ts';
 import { memberOf, RawSession } from '../../test-kit/tenants.test-helper.ts';
+import { until } from '../../test-kit/waiting.test-helper.ts';
 import { runWithStdio } from '../stdio.test-helper.ts';
 
 const SUPER = `DigestAuthenticationProvider.superDigest=${digestOf('super', 'pw')}`;
@@ -20,7 +21,7 @@ async function start(size: number) {
   const role = (id: number): string => (id === 4 ? ':observer' : '');
   const ensemble = await ensembleOf([SUPER, LONG_SESSIONS], { size, role });
   for (const id of ensemble.ids) {
-    await ensemble.until(async () => (await ensemble.run(id).figure('quoll_feature_level')) >= 4);
+    await until(async () => (await ensemble.run(id).figure('quoll_feature_level')) >= 4);
   }
   const leader = ensemble.run(await ensemble.leader());
   expect(await (await RawSession.open(leader, 'shop')).create('/shop')).toBe(Err.ok);
@@ -52,7 +53,7 @@ it('checks the clients of every server, and observers enforce the policy', async
   // Gossip needs a moment to find the dynamic observer, and a busy server may answer too late.
   let code = 0;
   let out = '';
-  await ensemble.until(async () => {
+  await until(async () => {
     ({ code, out } = await runWithStdio(local));
     const rows = out.split('digest:forgotten  default').length - 1;
     return rows === runs.length && out.includes('on 5 servers');
@@ -73,7 +74,7 @@ it('checks the clients of every server, and observers enforce the policy', async
     expect(await readAs(run, 'shop', 'forgotten')).toEqual([Err.ok, Err.noAuth]);
   }
   const refusal = /^\/shop +access \(r\) +refuses +default +digest:forgotten +127.0.0.1 +6 /m;
-  await ensemble.until(async () => refusal.test((await tenants('show')).out));
+  await until(async () => refusal.test((await tenants('show')).out));
 });
 
 it('does not call a policy harmless while a server that may have clients is silent', async () => {

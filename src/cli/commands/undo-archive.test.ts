@@ -1,5 +1,5 @@
 import { mkdirSync } from 'node:fs';
-import { expect, it, vi } from 'vitest';
+import { expect, it } from 'vitest';
 import { escapePath } from '../../base/testing/platform.test-helper.ts';
 import { connect } from '../../entry/client.ts';
 import { newDirectory, TestRun } from '../../test-kit/running-server.test-helper.ts';
@@ -11,8 +11,8 @@ const SETTINGS = [`quoll.archive.url=${escapePath(archive)}`, 'quoll.archive.int
 const quoll = (...args: string[]) => runWithStdio(args);
 
 function archived(text: string) {
-  const logged = async () => expect((await quoll('log', archive)).out).toContain(text);
-  return vi.waitFor(logged, { timeout: 60_000, interval: 100 });
+  const logged = async () => (await quoll('log', archive)).out;
+  return expect.poll(logged, { interval: 100 }).toContain(text);
 }
 
 it('follows an archive back through a restore, and counts the numbers issued after it', async () => {

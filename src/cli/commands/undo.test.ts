@@ -1,7 +1,7 @@
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { PassThrough } from 'node:stream';
 import { gzipSync } from 'node:zlib';
-import { afterAll, expect, it, vi } from 'vitest';
+import { afterAll, expect, it } from 'vitest';
 import { escapePath } from '../../base/testing/platform.test-helper.ts';
 import { connect } from '../../entry/client.ts';
 import { newDirectory, TestRun } from '../../test-kit/running-server.test-helper.ts';
@@ -48,7 +48,7 @@ async function undoAfter(
 ) {
   const [input, kept] = [new PassThrough(), new Kept()];
   const undone = undo(path, to, args, { input, kept });
-  await vi.waitFor(() => expect(kept.err).toContain('Type "yes"'), { timeout: 30_000 });
+  await expect.poll(() => kept.err, { timeout: 30_000 }).toContain('Type "yes"');
   await meanwhile();
   input.write('yes\n');
   return undone;
@@ -150,7 +150,7 @@ it('keeps what another client changes while it asks', async () => {
   await zk.setData('/race/b', 'wrong');
   const [input, kept] = [new PassThrough(), new Kept()];
   const undone = undo('/race', to, [], { input, kept });
-  await vi.waitFor(() => expect(kept.err).toContain('Type "yes"'), { timeout: 30_000 });
+  await expect.poll(() => kept.err, { timeout: 30_000 }).toContain('Type "yes"');
   await zk.delete('/race/new');
   await zk.create('/race/new', 'important');
   input.write('yes\n');
@@ -197,10 +197,9 @@ it('reads a backup, the archive and a time, also below a chroot', async () => {
   const to = await now();
   const time = new Date(Number((await zk.exists('/'))?.mtime)).toISOString();
   await runWithStdio(['backup', file, '--data-dir', dataDir]);
-  await vi.waitFor(
-    async () => expect((await runWithStdio(['log', archive])).out).toContain(`${to} `),
-    { timeout: 30_000 },
-  );
+  await expect
+    .poll(async () => (await runWithStdio(['log', archive])).out, { timeout: 30_000 })
+    .toContain(`${to} `);
   for (const source of [[file], [archive, '--until', to], [dataDir, '--to', time]]) {
     await zk.deleteRecursive('/sources/a');
     const args = ['undo', '/', '--server', `${server}/sources`, '--yes', '--from', ...source];

@@ -1,4 +1,4 @@
-import { afterAll, expect, it, vi } from 'vitest';
+import { afterAll, expect, it } from 'vitest';
 import { z } from 'zod';
 import { VERSION_MAX, VERSION_MIN } from '../../base/znode-version.ts';
 import { AtomicValue, connect, json, LiveConfig, SharedValue } from '../../entry/client.ts';
@@ -76,7 +76,7 @@ it.each([VERSION_MAX - 2, -4])('cp --follow keeps versions that wrap from %i', a
   const child = await znodeAt(first, { path: `${root}/child` });
   const [kept, others] = [new Kept(), process.listeners('SIGTERM')];
   const ended = quoll(['cp', root, `${root}-copy`, '--follow'], { kept });
-  await vi.waitFor(() => expect(kept.out + kept.err).toContain('following'), { timeout: 60_000 });
+  await expect.poll(() => kept.out + kept.err).toContain('following');
   const multi = zk.multi();
   for (const data of 'abcde') multi.setData(root, data).setData(child, data);
   await multi.commit();

@@ -12,7 +12,7 @@ import { issue } from '../../security/tls/certificate-authority.ts';
 import { EXPIRED, type Issued, TestCa } from '../../security/tls/certificates.test-helper.ts';
 import { pemOf } from '../../security/tls/key-store.ts';
 import { fencePath } from '../../storage/zookeeper-fence.ts';
-import { TestRun } from '../../test-kit/running-server.test-helper.ts';
+import { freePort, TestRun } from '../../test-kit/running-server.test-helper.ts';
 import { loadProcessConfig } from '../configuration/load-config.ts';
 import { ran } from '../terminal.test-helper.ts';
 import { runPreflight } from './preflight.ts';
@@ -102,10 +102,7 @@ describe('the rehearsal of quorum TLS', () => {
       ...(await servers()),
     ];
     expect(await preflight(lines)).toMatchObject(fails(/certificate has expired. Renew/));
-    const probe = createServer();
-    await once(probe.listen(0, '127.0.0.1'), 'listening');
-    const own = `server.1=127.0.0.1:${(probe.address() as AddressInfo).port}:2`;
-    await once(probe.close(), 'close');
+    const own = `server.1=127.0.0.1:${await freePort()}:2`;
     const others = lines.filter((line) => !line.startsWith('server.1'));
     const { config } = load([...others, own, 'quoll.takeOver=true']);
     const started = config && startServer(config, { logger: silentLogger });

@@ -2,6 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { Reader } from '../../base/reader.ts';
 import { utf8Encode } from '../../base/utf8.ts';
 import { Writer } from '../../base/writer.ts';
+import { FrameBuffer } from '../../io/memory/frame-buffer.ts';
 import type { Stream, StreamHandler } from '../../io/network.ts';
 import { Dialer } from '../../io/node/dialer.ts';
 import { decodeRecord, encodeRecord } from '../../protocol/codec.ts';
@@ -51,7 +52,7 @@ class FakeServer {
     this.handler = open({
       remoteAddress: '127.0.0.1',
       remotePort: 2181,
-      write: (bytes) => this.receive(Buffer.from(bytes)),
+      write: (bytes) => this.receive(bytes),
       pause: () => {},
       resume: () => {},
       end: close,
@@ -59,11 +60,9 @@ class FakeServer {
     });
   }
 
-  private receive(bytes: Buffer): boolean {
-    for (let at = 0; at < bytes.length; at += 4 + bytes.readInt32BE(at)) {
-      const reader = new Reader(
-        new Uint8Array(bytes.subarray(at + 4, at + 4 + bytes.readInt32BE(at))),
-      );
+  private receive(bytes: Uint8Array): boolean {
+    for (const frame of new FrameBuffer().split(bytes)) {
+      const reader = new Reader(frame);
       if (this.isOpen) this.answer(reader);
       else this.open(reader);
     }

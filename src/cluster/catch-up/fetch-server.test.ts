@@ -1,4 +1,4 @@
-import { expect, test, vi } from 'vitest';
+import { expect, test } from 'vitest';
 import { Reader } from '../../base/reader.ts';
 import { Writer } from '../../base/writer.ts';
 import { silentLogger } from '../../io/logger.ts';
@@ -238,12 +238,12 @@ test('a receiver that reads nothing for two minutes is disconnected, and the sna
   const bench = new Bench([5], 4, 5);
   bench.bufferedBytes = 5_000_000;
   const done = bench.fetch(3);
-  await vi.waitFor(() => expect(bench.frames).toContain(FrameType.snapshotChunk), 30_000);
+  await expect.poll(() => bench.frames, { timeout: 30_000 }).toContain(FrameType.snapshotChunk);
   bench.clock.advance(119_000);
   expect([bench.isEnded, bench.opened]).toEqual([false, 1]);
   bench.clock.advance(1_000);
   await done;
-  await vi.waitFor(() => expect(bench.opened).toBe(0), 30_000);
+  await expect.poll(() => bench.opened, { timeout: 30_000 }).toBe(0);
   expect(bench.isEnded).toBe(true);
 });
 

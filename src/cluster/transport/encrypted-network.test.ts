@@ -3,6 +3,7 @@ import { type Logger, silentLogger } from '../../io/logger.ts';
 import type { Listener } from '../../io/network.ts';
 import { End } from '../../io/network-end.test-helper.ts';
 import { NodeNetwork } from '../../io/node/network.ts';
+import { until } from '../../test-kit/waiting.test-helper.ts';
 import { encryptedWith } from './encrypted-network.test-helper.ts';
 import type { EncryptedNetwork } from './encrypted-network.ts';
 
@@ -40,7 +41,7 @@ it('closes only the connections whose key was removed from the file', async () =
   const [old, fresh] = [await dial(encryptedWith([OLD], new NodeNetwork())), await dial(server)];
   await expect.poll(() => ends.map(({ text }) => text)).toEqual(['hello', 'hello']);
   server.setKeys([NEW]);
-  await old.until(() => old.closed > 0);
+  await until(() => old.closed > 0);
   fresh.say('!');
   await expect.poll(() => ends.map(({ text }) => text)).toContain('hello!');
   expect(fresh.closed).toBe(0);
@@ -61,7 +62,7 @@ it('rate-limits log messages about peers without a key', async () => {
   await listen(encryptedWith([NEW], new NodeNetwork(), logger));
   for (let i = 0; i < 3; i++) {
     const stranger = await dial(encryptedWith([OLD], new NodeNetwork()));
-    await stranger.until(() => stranger.closed > 0);
+    await until(() => stranger.closed > 0);
   }
   expect(logged).toEqual(['rejected connection: peer has a different gossip.keyFile']);
 });

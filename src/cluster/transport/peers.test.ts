@@ -1,5 +1,4 @@
-import { once } from 'node:events';
-import { type AddressInfo, connect, createServer } from 'node:net';
+import type { Socket } from 'node:net';
 import { expect, it, onTestFinished } from 'vitest';
 import type { Clock } from '../../io/clock.ts';
 import { silentLogger } from '../../io/logger.ts';
@@ -20,6 +19,7 @@ import { passwordMechanism } from '../../security/peers/mechanisms.ts';
 import { TestCa } from '../../security/tls/certificates.test-helper.ts';
 import { TlsContext } from '../../security/tls/tls-context.ts';
 import { TlsService } from '../../security/tls/tls-service.ts';
+import { TcpProxy } from '../../test-kit/tcp-proxy.test-helper.ts';
 import { authenticatedNetwork } from '../security/authenticated-network.ts';
 import { EncryptedNetwork } from './encrypted-network.ts';
 import type { AdmissionGate } from './gate.ts';
@@ -234,19 +234,17 @@ function saslNetwork(network: Network): Network {
 /** A proxy that passes only `bytesLeft` more bytes to the port. */
 async function limitedLink(port: number) {
   const link = { port: 0, bytesLeft: Number.POSITIVE_INFINITY };
-  const server = createServer((caller) => {
-    const callee = connect(port, '127.0.0.1');
-    callee.on('error', () => {}).pipe(caller);
-    caller.on('error', () => {}).on('close', () => callee.destroy());
+  const forward = (caller: Socket, callee: Socket): void => {
+    callee.pipe(caller);
     caller.on('data', (bytes: Buffer) => {
       const passed = bytes.subarray(0, link.bytesLeft);
       link.bytesLeft -= passed.length;
       callee.write(passed);
     });
-  });
-  await once(server.listen(0, '127.0.0.1'), 'listening');
-  onTestFinished(() => void server.close());
-  link.port = (server.address() as AddressInfo).port;
+  };
+  const proxy = await TcpProxy.start(() => port, { forward });
+  onTestFinished(() => proxy.close());
+  link.port = proxy.port;
   return link;
 }
 

@@ -18,6 +18,12 @@ export class FrameBuffer {
     this.at = 0;
   }
 
+  /** Appends the bytes, and yields the payload of each frame that is complete. */
+  *split(more: Uint8Array): Generator<Uint8Array> {
+    this.append(more);
+    for (let frame = this.next(); frame !== null; frame = this.next()) yield frame;
+  }
+
   /** The next frame's payload, which the caller may keep; null if it is incomplete. */
   next(): Uint8Array | null {
     const { bytes, at } = this;

@@ -1,4 +1,5 @@
 import { expect, it, vi } from 'vitest';
+import { until } from '../../test-kit/waiting.test-helper.ts';
 import { NodeDatagrams } from './datagrams.ts';
 import { keepWildcardsToIpv4 } from './wildcard.ts';
 
@@ -31,9 +32,9 @@ it.each([
   ['ipv6', '::1'],
 ])('a socket on 0.0.0.0 sends to the name %s at %s', async (host, address) => {
   const socket = await open('0.0.0.0');
-  await vi.waitFor(() => {
+  await until(() => {
     socket.send({ host, port: 1 }, Uint8Array.of(1));
-    expect(sent.at(-1)).toBe(address);
+    return sent.at(-1) === address;
   }, 20_000);
 });
 

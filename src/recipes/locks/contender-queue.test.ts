@@ -9,7 +9,7 @@ import {
   soon,
   untilChildren,
 } from '../../test-kit/recipes/recipes.test-helper.ts';
-import type { CuttingProxy } from '../../test-kit/tcp-proxy.test-helper.ts';
+import type { TcpProxy } from '../../test-kit/tcp-proxy.test-helper.ts';
 import { Barrier } from '../barriers/barrier.ts';
 import { withinLimits } from '../common/deadline.ts';
 import { LeaderLatch } from '../elections/leader-latch.ts';
@@ -24,7 +24,7 @@ import { Semaphore } from './semaphore.ts';
 let scene: RecipeTestbed;
 let zk: Client;
 let other: Client;
-let proxy: CuttingProxy;
+let proxy: TcpProxy;
 beforeAll(async () => {
   scene = await RecipeTestbed.start(['forceSync=no']);
   ({ zk, proxy } = await scene.cuttable({ sessionTimeoutMs: 40_000 }));

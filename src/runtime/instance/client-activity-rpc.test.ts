@@ -13,6 +13,7 @@ import { NodeClock } from '../../io/node/clock.ts';
 import { NodeNetwork } from '../../io/node/network.ts';
 import { EventLoopTurn } from '../../replica/turn.ts';
 import { ensembleOf } from '../../test-kit/ensemble.test-helper.ts';
+import { until } from '../../test-kit/waiting.test-helper.ts';
 import { NOT_A_MEMBER } from '../roles/known-peers.ts';
 
 const OTHER_ID = new Uint8Array(16).fill(7);
@@ -37,7 +38,7 @@ it("accepts operators' requests from a member, and not from its copy or an obser
   const [leader, [follower = 0]] = [await ensemble.leader(), await ensemble.followers()];
   const addressOf = (id: number): Peer => parseAddress(ensemble.joinAddress(id)) as Peer;
   let own: Record<string, string> = {};
-  await ensemble.until(async () => {
+  await until(async () => {
     const [names = [], ...rows] = (await observer.word('mbrs'))
       .split('\n')
       .map((line) => line.split('\t'));
@@ -79,7 +80,7 @@ it("accepts operators' requests from a member, and not from its copy or an obser
   ] as const;
   for (const [toServerId, address] of targets) {
     const to = { purpose: Purpose.clients, toServerId };
-    await ensemble.until(async () => (await ask(address, { ...member, ...to })).kind === 'reply');
+    await until(async () => (await ask(address, { ...member, ...to })).kind === 'reply');
     for (const caller of [...others, { ...member, process: undefined }])
       expect(await ask(address, { ...caller, ...to })).toEqual(refused);
   }

@@ -1,4 +1,3 @@
-import { connect as connectTcp } from 'node:net';
 import { expect, it, onTestFinished } from 'vitest';
 import { escapePath } from '../../base/testing/platform.test-helper.ts';
 import { membersIn } from '../../client/member-list.ts';
@@ -6,14 +5,7 @@ import { connect } from '../../entry/client.ts';
 import { TestCa } from '../../security/tls/certificates.test-helper.ts';
 import { ensembleOf } from '../../test-kit/ensemble.test-helper.ts';
 import { HTTP_LINES, HttpClient } from '../../test-kit/http.test-helper.ts';
-import { freePorts } from '../../test-kit/running-server.test-helper.ts';
-
-function isOpen(port: number): Promise<boolean> {
-  return new Promise((resolve) => {
-    const socket = connectTcp(port, '127.0.0.1').on('error', () => resolve(false));
-    socket.on('connect', () => resolve(socket.destroy().destroyed));
-  });
-}
+import { freePorts, isListening } from '../../test-kit/running-server.test-helper.ts';
 
 it('serves the TLS ports of the server lines, and follows a reconfig to TLS only', async () => {
   const ca = await TestCa.create();
@@ -41,7 +33,7 @@ it('serves the TLS ports of the server lines, and follows a reconfig to TLS only
   expect((await zk.reconfig({ joining: [line] })).data).toContain(line);
   const ports = [moved, plaintext, tlsPorts[2] ?? 0];
   await expect
-    .poll(() => Promise.all(ports.map(isOpen)), { timeout: 20_000 })
+    .poll(() => Promise.all(ports.map(isListening)), { timeout: 20_000 })
     .toEqual([true, false, false]);
   expect((await http.get('whoami')).status).toBe(403);
   const there = await connect(`127.0.0.1:${moved}`, { tls: own.tls });

@@ -4,6 +4,7 @@ import { Err, Op } from '../../protocol/constants.ts';
 import { pathBody } from '../../server/server.test-helper.ts';
 import { ensembleOf } from '../../test-kit/ensemble.test-helper.ts';
 import { TestRun } from '../../test-kit/running-server.test-helper.ts';
+import { until } from '../../test-kit/waiting.test-helper.ts';
 
 const reason = 'test';
 
@@ -69,7 +70,7 @@ describe('starting over', () => {
     await (await run.client()).create('/a');
     for (const change of [async () => {}, async () => setAside(run)]) {
       await run.server.startOver({ reason, change });
-      await ensemble.until(async () => (await run.word('srvr')).includes('Mode: '));
+      await until(async () => (await run.word('srvr')).includes('Mode: '));
       expect(await existsOn(run)).toBe(Err.ok);
     }
   });

@@ -84,8 +84,7 @@ export class LibraryClient {
     this.opened = new Promise((resolve) => this.waiting.push(resolve));
     const input = new FrameBuffer();
     const onData = (bytes: Uint8Array): void => {
-      input.append(bytes);
-      for (let frame = input.next(); frame !== null; frame = input.next()) this.receive(frame);
+      for (const frame of input.split(bytes)) this.receive(frame);
     };
     new SimNetwork(process, ensemble.network.addHost(this.name)).connect(
       ensemble.cluster.peers.find(({ host }) => host === server.name) as Peer,

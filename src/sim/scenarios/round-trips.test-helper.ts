@@ -69,8 +69,7 @@ export class WireSession implements StreamHandler {
   }
 
   onData(bytes: Uint8Array): void {
-    this.input.append(bytes);
-    for (let frame = this.input.next(); frame !== null; frame = this.input.next()) {
+    for (const frame of this.input.split(bytes)) {
       const reader = new Reader(frame);
       this.waiting.get(reader.i32())?.shift()?.(reader);
     }

@@ -3,9 +3,9 @@ import type { Client } from '../../client/client.ts';
 import type { SessionState } from '../../client/core/deliveries.ts';
 import type { ClientOptions } from '../../client/open.ts';
 import { connect } from '../../entry/client.ts';
-import { RefusingProxy } from '../refusing-proxy.test-helper.ts';
+import { RequestFilter } from '../request-filter.test-helper.ts';
 import { TestRun } from '../running-server.test-helper.ts';
-import { CuttingProxy } from '../tcp-proxy.test-helper.ts';
+import { TcpProxy } from '../tcp-proxy.test-helper.ts';
 
 /** Server settings for each way in which a recipe follows znodes. */
 export const MECHANISMS: readonly (readonly [name: string, lines: readonly string[]])[] = [
@@ -31,18 +31,20 @@ export class RecipeTestbed {
   }
 
   /** A client whose connections can be cut, and that reconnects at once. */
-  async cuttable(options?: ClientOptions): Promise<{ zk: Client; proxy: CuttingProxy }> {
-    const proxy = await CuttingProxy.start(() => this.run.server.port);
+  async cuttable(options?: ClientOptions): Promise<{ zk: Client; proxy: TcpProxy }> {
+    const proxy = await TcpProxy.start(() => this.run.server.port);
     this.endings.push(() => proxy.close());
     const backOff = { minMs: 1, maxMs: 10 };
     return { zk: this.keep(await connect(proxy.address, { backOff, ...options })), proxy };
   }
 
   /** A client whose requests can be refused. */
-  async refusable(): Promise<{ zk: Client; proxy: RefusingProxy }> {
-    const proxy = await RefusingProxy.start(this.run.server.port);
+  async refusable(): Promise<{ zk: Client; filter: RequestFilter }> {
+    const filter = new RequestFilter();
+    const forward = filter.forward.bind(filter);
+    const proxy = await TcpProxy.start(() => this.run.server.port, { forward });
     this.endings.push(() => proxy.close());
-    return { zk: this.keep(await connect(proxy.address, { sessionTimeoutMs: 40_000 })), proxy };
+    return { zk: this.keep(await connect(proxy.address, { sessionTimeoutMs: 40_000 })), filter };
   }
 
   async end(): Promise<void> {
@@ -78,12 +80,7 @@ export function firing(signal: AbortSignal): Promise<unknown> {
 
 /** Resolves when a directory has exactly `count` children. */
 export async function untilChildren(zk: Client, directory: string, count: number): Promise<void> {
-  await expect
-    .poll(async () => (await zk.getChildren(directory).catch(() => [])).length, {
-      timeout: 60_000,
-      interval: 5,
-    })
-    .toBe(count);
+  await soon(() => zk.getChildren(directory).catch(() => [])).toHaveLength(count);
 }
 
 /** Collects the process warnings of one test. */
@@ -118,7 +115,7 @@ export function traces(zk: Client): Record<string, number> {
   };
 }
 
-/** Polls an expectation, with a timeout that suits a busy machine. */
+/** `expect.poll` with a short interval, for tests that wait hundreds of times. */
 export function soon<T>(read: () => T): ReturnType<typeof expect.poll<T>> {
-  return expect.poll(read, { timeout: 60_000, interval: 5 });
+  return expect.poll(read, { interval: 5 });
 }

@@ -10,7 +10,7 @@ interface PlannedCut {
 /** No simulated server listens here. */
 const CLOSED_PORT = 1;
 
-/** A simulated client's network, with the faults of `CuttingProxy`. */
+/** A simulated client's network, with the faults of `TcpProxy`. */
 export class SimulatedProxy implements Pick<Network, 'connect'> {
   /** The host that new connections lead to. */
   host: string;
