@@ -139,6 +139,15 @@ const archiveSteps = {
       cp zoo.cfg /etc/quoll; ${enable}`);
     await assertRuns(VERSION);
   },
+
+  async 'the deb names the command that hides it, and takes over once that is removed'() {
+    await shell('quoll create /a kept');
+    const output = await shell(`apt-get install -y ./${nameOf(NEXT)}.deb`);
+    assert.match(output, /^\/usr\/local\/bin\/quoll hides/m);
+    await shell('rm /usr/local/bin/quoll; systemctl restart quoll');
+    await assertRuns(NEXT);
+    await hasValue();
+  },
 };
 
 const unitSteps = {

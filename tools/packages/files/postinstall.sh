@@ -18,6 +18,12 @@ if ! exists /etc/quoll; then
   chown quoll:quoll /etc/quoll
 fi
 
+# A unit that was copied by hand searches PATH, so even a restart would run the old version.
+if [ -e /usr/local/bin/quoll ] &&
+  [ "$(readlink -f /usr/local/bin/quoll)" != "$(readlink -f /usr/bin/quoll)" ]; then
+  echo '/usr/local/bin/quoll hides the version of this package. Remove it before you restart Quoll.'
+fi
+
 if [ -d /run/systemd/system ]; then
   systemctl daemon-reload || true
   if systemctl is-active --quiet quoll; then
