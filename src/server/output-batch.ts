@@ -1,5 +1,6 @@
 import { partOf } from '../base/bytes.ts';
 import type { Writer } from '../base/writer.ts';
+import type { SharedValue } from '../state/tree/large-blobs.ts';
 import type { OutputPool } from './output-pool.ts';
 
 interface SharedBody {
@@ -7,6 +8,7 @@ interface SharedBody {
   readonly at: number;
   readonly bytes: Uint8Array;
   readonly isReserved: boolean;
+  readonly value?: SharedValue | undefined;
 }
 
 /** Consecutive replies: a pooled buffer, and the large bodies that are not copied into it. */
@@ -25,14 +27,14 @@ export class OutputBatch {
     return this.writer === null ? 0 : this.writer.at + this.sharedBytes;
   }
 
-  share(at: number, bytes: Uint8Array, pool: OutputPool): void {
+  share(at: number, bytes: Uint8Array, pool: OutputPool, value?: SharedValue): void {
     if (this.shared !== null) {
       this.bodies ??= new Set(this.shared.map((body) => body.bytes));
       if (this.bodies.has(bytes)) this.repeatedBytes += bytes.length;
       else this.bodies.add(bytes);
     }
     this.shared ??= [];
-    this.shared.push({ at, bytes, isReserved: false });
+    this.shared.push({ at, bytes, isReserved: false, value });
     this.sharedBytes += bytes.length;
     pool.retainShared(bytes);
   }
@@ -67,6 +69,11 @@ export class OutputBatch {
     }
     add(writer.bytes, copiedAt, writer.at);
     return views;
+  }
+
+  /** Lets the tree reuse the values' memory. Only after the whole batch has been sent. */
+  releaseValues(): void {
+    for (const { value } of this.shared ?? []) if (value !== undefined) value.readers--;
   }
 
   clear(pool: OutputPool): void {

@@ -1,6 +1,7 @@
 import { OUTPUT_HIGH_WATER_BYTES, OUTPUT_PART_BYTES } from '../base/limits.ts';
 import type { Writer } from '../base/writer.ts';
 import type { Stream } from '../io/network.ts';
+import type { SharedValue } from '../state/tree/large-blobs.ts';
 import { OutputBatch } from './output-batch.ts';
 import type { OutputPool } from './output-pool.ts';
 
@@ -70,9 +71,9 @@ export class OutputQueue {
     return isUnread && this.pool.unreadBytes > this.pool.unreadBytesMax;
   }
 
-  /** Appends `bytes` without copying them. They must never change. */
-  share(bytes: Uint8Array): void {
-    this.gathering.share(this.writer.at, bytes, this.pool);
+  /** Appends `bytes` without copying them. They belong to `value`, or else never change. */
+  share(bytes: Uint8Array, value?: SharedValue): void {
+    this.gathering.share(this.writer.at, bytes, this.pool, value);
   }
 
   /**
@@ -161,6 +162,7 @@ export class OutputQueue {
     if (this.joined !== null) this.pool.release(this.joined);
     this.joined = null;
     if (this.taken < this.leaving.length) return;
+    if (this.leaving.sharedBytes > 0) this.leaving.releaseValues();
     this.leaving.clear(this.pool);
     this.taken = this.given = 0;
   }

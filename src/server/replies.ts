@@ -6,6 +6,7 @@ import { XID_CHANGES } from '../protocol/changes.ts';
 import { Err, Op, STATE_SYNC_CONNECTED, Xid } from '../protocol/constants.ts';
 import type { ApplyOutcome } from '../state/outcome.ts';
 import type { BodyWriter } from '../state/state-reader.ts';
+import type { SharedValue } from '../state/tree/large-blobs.ts';
 import type { Row } from '../state/tree/layout.ts';
 import { logFixedLimit } from './fixed-limits.ts';
 import type { KeeperFraming } from './keeper/framing.ts';
@@ -116,9 +117,9 @@ export class ReplyWriter implements BodyWriter {
 
   writeData(row: Row, out: Writer): void {
     const { tree } = this.owner.context.state;
-    const bytes = tree.sharedData(row);
-    if (bytes === null) tree.writeData(row, out);
-    else this.share(bytes);
+    const value = tree.sharedData(row);
+    if (value === null) tree.writeData(row, out);
+    else this.share(value.bytes, value);
   }
 
   writeChildren(row: Row, out: Writer): void {
@@ -268,8 +269,8 @@ export class ReplyWriter implements BodyWriter {
   }
 
   /** A shared body cannot be taken back, so its reply must succeed. */
-  private share(bytes: Uint8Array): void {
-    this.output.share(bytes);
+  private share(bytes: Uint8Array, value?: SharedValue): void {
+    this.output.share(bytes, value);
     this.sharedBytes += bytes.length;
   }
 

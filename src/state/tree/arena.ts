@@ -1,7 +1,7 @@
 import { assert } from '../../base/assert.ts';
 import { partOf, viewOf } from '../../base/bytes.ts';
 import { CHUNKS_MAX } from '../../base/limits.ts';
-import { LargeBlobs } from './large-blobs.ts';
+import { LargeBlobs, type SharedValue } from './large-blobs.ts';
 
 /** A slab chunk; offsets in it take 18 bits. */
 export const CHUNK_BYTES = 262_144;
@@ -78,8 +78,8 @@ export class Arena {
   private readonly unusedChunks: number[] = [];
   private readonly pool: Chunk[] = [];
   private readonly large = new LargeBlobs();
-  /** By chunk number: views that `share` gave out. Their memory is never written again. */
-  private readonly shared = new Map<number, Uint8Array>();
+  /** By chunk number: what `share` gave out. */
+  private readonly shared = new Map<number, SharedValue>();
   /** Full slabs that the loader left in its read buffers, and how many there were at first. */
   private readonly borrowed = new Set<number>();
   private borrowedAtLoad = 0;
@@ -127,14 +127,15 @@ export class Arena {
     return (this.chunks[chunk] as Uint8Array).length === largeBytes(bytes);
   }
 
-  /** An immutable view of a large blob's data. The blob's next write takes a new chunk. */
-  share(chunk: number, from: number, to: number): Uint8Array {
-    let bytes = this.shared.get(chunk);
-    if (bytes === undefined) {
-      bytes = partOf(this.chunks[chunk] as Uint8Array, from, to);
-      this.shared.set(chunk, bytes);
+  /** Adds a reader of a large blob's data. The blob's next write takes a new chunk. */
+  share(chunk: number, from: number, to: number): SharedValue {
+    let value = this.shared.get(chunk);
+    if (value === undefined) {
+      value = { bytes: partOf(this.chunks[chunk] as Uint8Array, from, to), readers: 0 };
+      this.shared.set(chunk, value);
     }
-    return bytes;
+    value.readers++;
+    return value;
   }
 
   /** Allocates a blob, and sets `chunk` and `offset`. An empty blob gets chunk 0. */
@@ -247,7 +248,8 @@ export class Arena {
       this.pool.push({ bytes, view: this.views[chunk] as DataView });
     }
     this.draining.delete(chunk);
-    if (!this.shared.delete(chunk)) this.large.release(bytes);
+    if ((this.shared.get(chunk)?.readers ?? 0) === 0) this.large.release(bytes);
+    this.shared.delete(chunk);
     this.chunks[chunk] = NO_BYTES;
     this.views[chunk] = NO_VIEW;
     this.bytesUsed -= this.large.capacityOf(bytes);

@@ -1,5 +1,13 @@
-const SPARES_MAX = 16;
-const SPARE_BYTES_MAX = 4_194_304;
+/** About one buffer for each size from 32 KiB to 1 MiB, in steps of an eighth. */
+const SPARES_MAX = 32;
+const SPARE_BYTES_MAX = 8_388_608;
+
+/** A large value that replies refer to instead of copying it. */
+export interface SharedValue {
+  readonly bytes: Uint8Array;
+  /** The bytes stay unchanged while this is above 0. A reader that is done may decrement it. */
+  readers: number;
+}
 
 /**
  * Memory for blobs that have a chunk of their own. The most recently freed buffers are reused,

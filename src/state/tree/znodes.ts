@@ -2,6 +2,7 @@ import { setI64 } from '../../base/bytes.ts';
 import { utf8Decode } from '../../base/utf8.ts';
 import { Writer } from '../../base/writer.ts';
 import { type Arena, SLAB_MAX_BYTES } from './arena.ts';
+import type { SharedValue } from './large-blobs.ts';
 import {
   ACL_ID,
   AVERSION,
@@ -176,8 +177,8 @@ export abstract class ZnodeReader {
     this.names.writeData(row, writer);
   }
 
-  /** The data without a copy; later writes leave it unchanged. Null unless it is large. */
-  sharedData(row: Row): Uint8Array | null {
+  /** The data without a copy, for one more reader. Null unless it is large. */
+  sharedData(row: Row): SharedValue | null {
     const length = this.dataLength(row);
     if (length <= SLAB_MAX_BYTES) return null;
     const from = this.nameLength(row);
