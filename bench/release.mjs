@@ -32,6 +32,15 @@ const BASELINES = {
   fanout: 'e47a573',
   wide: 'f2a0e274',
 };
+/**
+ * Known efficiencies below 1 against a baseline. The limit is multiplied by them, and such a case
+ * must also meet the full limit against `since`.
+ */
+const ACCEPTED = {
+  // cd1e077 has no change buffer, which costs about 3 %. Profiles spread the rest over the
+  // statistics of each write and V8's compiler.
+  'writes-64x1': { efficiency: 0.92, since: '5398134a' },
+};
 const USUAL = Object.keys(BASELINES);
 const CASES = casesFor(1).filter(({ kind }) => kind === 'load' || kind === 'burst');
 const BURSTS_PER_ROUND = 2;
@@ -171,11 +180,20 @@ function report(testCase, commit, ours, theirs) {
   return efficiency;
 }
 
+function baselinesOf(name) {
+  const best = BASELINES[name] ?? releasedCommit;
+  return name in ACCEPTED ? [best, ACCEPTED[name].since] : [best];
+}
+
+function expectedEfficiency({ name }, commit) {
+  return commit === BASELINES[name] ? (ACCEPTED[name]?.efficiency ?? 1) : 1;
+}
+
 async function main() {
   if (options.help) return process.stdout.write(USAGE);
   const cases = options.case.map(caseNamed);
   const against = options.against?.map(commitOf);
-  const commitsOf = ({ name }) => against ?? [BASELINES[name] ?? releasedCommit];
+  const commitsOf = ({ name }) => against ?? baselinesOf(name);
   const atLeast = positive('at-least');
   if (!options.busy) await waitUntilIdle();
   const machine = machineFacts(false);
@@ -197,7 +215,8 @@ async function main() {
     const servers = roots.map((root, i) => new OwnServer('quoll', root, join(directory, `${i}`)));
     const [ours, ...others] = await sampleAll(generator, servers, testCase);
     for (const [i, commit] of commits.entries()) {
-      if (report(testCase, commit, ours, others[i]) < atLeast) process.exitCode = 1;
+      const limit = atLeast * expectedEfficiency(testCase, commit);
+      if (report(testCase, commit, ours, others[i]) < limit) process.exitCode = 1;
     }
   }
 }
