@@ -14,14 +14,13 @@ import { compilerSeconds } from './jvm-threads.mjs';
 import { listOption, positiveOption } from './options.mjs';
 import { cpuSeconds } from './processes.mjs';
 import { formatNumber, markdownRow, quantile } from './stats.mjs';
-import { untilCompiled } from './warm-up.mjs';
 
 const { values: options } = parseArgs({
   options: {
     systems: { type: 'string', default: 'quoll,zookeeper' },
     mixes: { type: 'string', default: Object.keys(MIXES).join() },
     seconds: { type: 'string', default: '12' },
-    'warm-up': { type: 'string', default: '5' },
+    'warm-up': { type: 'string', default: '30' },
     scale: { type: 'string', default: '1' },
     servers: { type: 'string', default: '3' },
     directory: { type: 'string', default: join(projectRoot, '.tmp') },
@@ -36,8 +35,6 @@ const [seconds, warmUpSeconds, scale, servers] = ['seconds', 'warm-up', 'scale',
 
 /** Code is compiled after so many calls, so the warm-up runs faster than the mix. */
 const WARM_UP_SPEED = 8;
-/** A JVM gets up to this many warm-ups more, while its compilers are busy. */
-const JVM_WARM_UPS = 2;
 /** A sample that takes this many times as long as planned did not keep the mix's rate. */
 const LATE_FACTOR = 1.1;
 const COLUMNS = {
@@ -56,12 +53,6 @@ function snapshotFiles({ members }) {
       .filter(isSnapshot)
       .map((name) => join(dataDirectory, name)),
   );
-}
-
-async function warmUp({ pids }, load) {
-  const work = (limit) => load.run((_, elapsed) => elapsed >= limit, WARM_UP_SPEED);
-  await work(warmUpSeconds);
-  if (compilerSeconds(pids) > 0) await untilCompiled(pids, work, JVM_WARM_UPS * warmUpSeconds);
 }
 
 async function sample(ensemble, device, load) {
@@ -112,7 +103,7 @@ async function measureSystem(system, onSample) {
     for (const mix of mixes) {
       const load = await MixLoad.prepare(mix, ports, scale);
       try {
-        await warmUp(ensemble, load);
+        await load.run((_, elapsed) => elapsed >= warmUpSeconds, WARM_UP_SPEED);
         onSample(mix, await sample(ensemble, device, load));
         await load.sessions.close();
       } finally {

@@ -36,9 +36,9 @@ export const PARTS = {
   'without-sha': { ...run(1.5, 1, 'writes-100kb'), env: { OPENSSL_ia32cap: SHA_MASK } },
   bursts: run(2, 1, 'fanout registry sessions'),
   ensemble: run(
-    4.5,
+    5,
     3,
-    'reads-66x16 reads-66x1 reads-1x1 writes-66x16 writes-66x1 writes-1x1 notify writes-100kb',
+    'reads-66x16 reads-66x1 reads-1x1 writes-66x16 writes-66x1 writes-1x1 notify writes-10kb writes-100kb',
   ),
   failover: run(
     3.5,
@@ -95,9 +95,9 @@ export const PARTS = {
   },
   applications: {
     ...script(
-      6,
+      10,
       'applications.mjs --servers 3',
-      '--seconds 12 --warm-up 5',
+      '--seconds 12 --warm-up 30',
       '--seconds 0.2 --warm-up 0.1 --scale 0.01',
     ),
     isSeparate: true,
