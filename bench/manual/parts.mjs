@@ -36,9 +36,9 @@ export const PARTS = {
   'without-sha': { ...run(1.5, 1, 'writes-100kb'), env: { OPENSSL_ia32cap: SHA_MASK } },
   bursts: run(2, 1, 'fanout registry sessions'),
   ensemble: run(
-    5,
+    4.5,
     3,
-    'reads-66x16 reads-66x1 reads-1x1 writes-66x16 writes-66x1 writes-1x1 notify writes-10kb writes-100kb',
+    'reads-66x16 reads-66x1 reads-1x1 writes-66x16 writes-66x1 writes-1x1 notify writes-100kb',
   ),
   failover: run(
     3.5,
