@@ -16,6 +16,8 @@ export interface FetcherOptions extends TransferOptions {
   readonly leaderDecidedSlot?: () => number;
   /** No write can be decided until this server has caught up. */
   readonly isUrgent?: () => boolean;
+  /** Whether this server has its connection for messages to that peer. */
+  readonly isConnectedTo?: (serverId: number) => boolean;
   /** A transfer has ended; it may have brought nothing. */
   readonly onEnd?: (helped: boolean) => void;
 }
@@ -36,6 +38,7 @@ export class Fetcher {
   private hasDeclinedSnapshot = false;
   /** Why this catch-up no longer insists on the log; null while it does. */
   private whyNotLog: string | null = null;
+  private beganAtMs = 0;
   private pace = new LogPace();
   private readonly backoff: FetchBackoff;
 
@@ -59,6 +62,7 @@ export class Fetcher {
   start(from: number): void {
     const { hold, target, isUrgent } = this.options;
     hold?.noteBehind();
+    if (this.awaitsSilentPeer) this.stop();
     if (this.current !== null || target.hasDiskBacklog) return;
     const peers = this.options.peers();
     // A quorum that needs this server lacks a peer, which may take seconds not to answer.
@@ -94,6 +98,15 @@ export class Fetcher {
     this.current = null;
   }
 
+  /** While a snapshot is on offer, a peer that seems to be down is not worth its whole timeout. */
+  private get awaitsSilentPeer(): boolean {
+    const { current } = this;
+    const { io, isConnectedTo } = this.options;
+    if (!this.hasDeclinedSnapshot || current === null || current.helped) return false;
+    const isLate = io.nowMs() - this.beganAtMs > io.timeouts.configured.callerAliveMs;
+    return isLate && isConnectedTo?.(current.peer.serverId) === false;
+  }
+
   private fetchFrom(peer: PeerAddress): void {
     const { options } = this;
     // After a snapshot there is no history to keep, and no need for another snapshot.
@@ -102,6 +115,7 @@ export class Fetcher {
     const allowsSnapshot = mayChoose && !wantsHistory && !this.hasSnapshotFailed;
     const prefersSnapshot = allowsSnapshot && options.prefersSnapshot?.() === true;
     const hello = { ...options.hello, prefersSnapshot, readsBacklog: true, wantsHistory };
+    this.beganAtMs = options.io.nowMs();
     this.pace.beginTransfer();
     const transfer: IncomingTransfer = new IncomingTransfer({ ...options, hello }, peer, {
       onEntries: () => {

@@ -25,8 +25,8 @@ test.each<[string, (second: number) => number | null, number | null]>([
 });
 
 test('a server that the quorum waits for takes only a short log', () => {
-  expect(givesUpAt((second) => 14 - second, true)).toBe(null);
-  expect(givesUpAt((second) => 30 - second, true)).toBe(5);
+  expect(givesUpAt((second) => 4 - second, true)).toBe(null);
+  expect(givesUpAt((second) => 5 - second, true)).toBe(1);
 });
 
 test('a pause of ten minutes costs no history', () => {

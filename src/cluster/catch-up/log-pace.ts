@@ -1,10 +1,11 @@
 /** The log is worth taking while the rest of it would arrive within this time. */
 const REST_MS_MAX = 60_000;
 /** The same while no write can be decided without this server. */
-const URGENT_REST_MS_MAX = 10_000;
+const URGENT_REST_MS_MAX = 3_000;
 /** Ends a transfer whose estimate keeps slipping. */
 const TOTAL_MS_MAX = 2 * REST_MS_MAX;
 const WINDOW_MS = 5_000;
+const URGENT_WINDOW_MS = 1_000;
 /** A pause of either server or of the link, however long, spoils only one window. */
 const SLOW_WINDOWS_MAX = 2;
 
@@ -29,7 +30,7 @@ export class LogPace {
     if (this.spentMs > TOTAL_MS_MAX) this.isTooSlow = true;
     this.window ??= { atMs: nowMs, backlog };
     const { atMs, backlog: before } = this.window;
-    if (nowMs - atMs < WINDOW_MS) return;
+    if (nowMs - atMs < (isUrgent ? URGENT_WINDOW_MS : WINDOW_MS)) return;
     this.window = { atMs: nowMs, backlog };
     const limitMs = isUrgent ? URGENT_REST_MS_MAX : REST_MS_MAX;
     const isSlow =

@@ -86,6 +86,10 @@ export class KnownPeers {
     return reached >= (this.replica?.paxos.status.configuration.id ?? 0);
   }
 
+  isConnected(serverId: number): boolean {
+    return this.parts.peers.isConnected(serverId);
+  }
+
   canElect({ paxos }: Replica, withSelf = true): boolean {
     const { role } = this.options;
     const reached = this.members().filter(

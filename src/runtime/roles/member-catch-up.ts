@@ -34,6 +34,7 @@ export class MemberCatchUp {
       keepsHistory: () => this.target.keepsHistory,
       leaderDecidedSlot: () => known.replica?.paxos.status.leaderDecidedSlot ?? 0,
       isUrgent: () => this.isNeededForQuorum(),
+      isConnectedTo: (id) => known.isConnected(id),
       hold: role.logHold,
       peers: () => this.allowedSources(),
       addresses: () => admission.addressBook.known,

@@ -45,8 +45,22 @@ describe('a restarted server that keeps history', () => {
     const { scene, away } = await missing(MISSED_WRITES, KEEPS_ALL);
     scene.narrow(away, 100_000);
     scene.followers.find((one) => one !== away)?.kill();
-    expect(await scene.catchUp(away)).toBeLessThan(15);
+    expect(await scene.catchUp(away)).toBeLessThan(6);
   });
+
+  it.each(['powerOff', 'pause'] as const)(
+    'soon stops asking a peer after its %s',
+    async (fault) => {
+      const ownLines = [KEEPS_ALL, ...Array(3).fill(['quoll.undoBytes=0'])];
+      const scene = await new CatchUpTestbed([], { size: 4, observers: 1, ownLines }).begin(2);
+      const [away, , , other] = scene.cluster.servers;
+      away.kill();
+      await scene.write(80);
+      other[fault]();
+      expect(await scene.catchUp(away)).toBeLessThan(2);
+      expect(scene.logged(away, GIVES_UP)).toHaveLength(1);
+    },
+  );
 
   it.each(['powerOff', 'pause'] as const)(
     'does not keep a quorum waiting for the log of a peer after its %s',
