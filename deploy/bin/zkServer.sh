@@ -29,8 +29,14 @@ load_environment() {
   # These files often assign JVMFLAGS without exporting it. Debian's package uses "environment".
   set -a
   for file in environment zookeeper-env.sh java.env; do
+    [[ -f $ZOOCFGDIR/$file ]] || continue
+    # The deb and the rpm let the server write to this directory, which must not make it root.
+    if [[ $EUID == 0 && -O $0 && -d $ZOOKEEPER_PREFIX/runtime && $ZOOCFGDIR -ef $ZOOKEEPER_PREFIX/conf && ! -O $ZOOCFGDIR ]]; then
+      echo "Refusing to run $ZOOCFGDIR/$file as root, because another user owns its directory. Run this command as that user." >&2
+      exit 1
+    fi
     # shellcheck disable=SC1090
-    [[ ! -f $ZOOCFGDIR/$file ]] || . "$ZOOCFGDIR/$file"
+    . "$ZOOCFGDIR/$file"
   done
   set +a
   # Operators also add options to ZooKeeper's own zkEnv.sh. It runs in a subshell, because it

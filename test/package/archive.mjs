@@ -68,6 +68,18 @@ const steps = {
     await checkScripts('copies');
   },
 
+  async "root does not run the shell code in the server's own directory"() {
+    if (!user.uid) return;
+    await shell('echo "touch sourced" >conf/java.env');
+    for (const name of ['zkCli.sh', 'zkServer.sh']) {
+      // As in the deb and the rpm, root owns the script and the server owns its configuration.
+      const script = `${cwd}/q/bin/${name}`;
+      chownSync(script, 0, 0);
+      await assert.rejects(outputOf(script, ['version'], { cwd, env }), { stderr: /java\.env/ });
+    }
+    await shell('test ! -e sourced; q/bin/zkServer.sh version; rm sourced conf/java.env');
+  },
+
   async 'it has the completions'() {
     for (const [name, file] of Object.entries({
       bash: 'quoll.bash',
