@@ -49,12 +49,10 @@ async function known(run: TestRun): Promise<string[]> {
 
 async function untilKnown(ensemble: TestEnsemble, id: number, all: string[]): Promise<void> {
   let last: string[] = [];
-  await ensemble
-    .until(async () => {
-      last = await known(ensemble.run(id));
-      return all.every((one, i) => last[i] === one) && last.length === all.length;
-    })
-    .catch(() => expect(last).toEqual(all));
+  await until(async () => {
+    last = await known(ensemble.run(id));
+    return all.every((one, i) => last[i] === one) && last.length === all.length;
+  }).catch(() => expect(last).toEqual(all));
 }
 
 const UNENCRYPTED =
