@@ -1,11 +1,11 @@
 // For some seconds, the address of a stopped production voter leads to a server of an ensemble
 // that was restored from production's backup, as a stale DNS record does.
 import assert from 'node:assert/strict';
-import { connect, createServer } from 'node:net';
 import { join } from 'node:path';
 import { runQuoll } from '../lib/commands.mjs';
 import { Ensemble } from '../lib/ensemble.mjs';
 import { fourLetterWord } from '../lib/servers.mjs';
+import { TcpProxy } from '../lib/tcp-proxy.mjs';
 import { removeOnSuccess, test } from '../lib/testing.mjs';
 import { eventually } from '../lib/waiting.mjs';
 import { configAt, create, expectZnodes } from './lib/accidents.mjs';
@@ -69,12 +69,10 @@ async function productionAndStaging(t, name) {
 async function withStaleRecord({ production, staging }, path, during = async () => {}) {
   await production.kill(1, 'SIGTERM');
   await create(production, 2, path);
-  const sockets = [];
-  const stale = createServer((near) => {
-    const far = connect(staging.member(1).quorumPort, '127.0.0.1');
-    for (const one of [near, far]) sockets.push(one.on('error', () => {}));
-    near.pipe(far).pipe(near);
-  }).listen(production.member(1).quorumPort, '127.0.0.1');
+  const stale = await TcpProxy.start({
+    listen: production.member(1).quorumPort,
+    target: staging.member(1).quorumPort,
+  });
   try {
     const { detail } = await untilReported(staging, 2, 'contested-ensemble');
     const addresses = [2, 3].map((id) => `127.0.0.1:${production.member(id).quorumPort}`);
@@ -82,8 +80,7 @@ async function withStaleRecord({ production, staging }, path, during = async () 
     await untilReported(production, 2, 'replaced-ensemble');
     await during();
   } finally {
-    for (const one of sockets) one.destroy();
-    await new Promise((closed) => stale.close(closed));
+    await stale.close();
   }
   await production.start(1);
 }

@@ -1,13 +1,12 @@
 // The manual's nginx configuration, on Debian's nginx. First run test/http/install.sh.
 import assert from 'node:assert/strict';
-import { once } from 'node:events';
 import { mkdtempSync, writeFileSync } from 'node:fs';
-import { connect, createServer } from 'node:net';
 import { join } from 'node:path';
 import { launchBrowser, openPage } from '../console/browser.mjs';
 import { end, launch } from '../lib/commands.mjs';
 import { blocksOf } from '../lib/manual.mjs';
 import { freePort } from '../lib/servers.mjs';
+import { TcpProxy } from '../lib/tcp-proxy.mjs';
 import { test } from '../lib/testing.mjs';
 import { callApi, startHttpServer, TOOLS, untilReady } from './server.mjs';
 
@@ -15,38 +14,13 @@ const [MANUAL] = blocksOf('docs/operating/http.md', 'Reverse proxy', 'nginx');
 const server = await startHttpServer('nginx');
 const direct = (...request) => callApi(server.url, ...request);
 
-/** Stands for one member of an ensemble, and relays to the real server. */
-class Upstream {
-  connections = 0;
-  losesResponses = false;
-  #sockets = [];
-  #listener = createServer((socket) => this.#relay(socket));
-
-  async listen() {
-    await once(this.#listener.listen(0, '127.0.0.1'), 'listening');
-    return `127.0.0.1:${this.#listener.address().port}`;
-  }
-
-  #relay(front) {
-    this.connections += 1;
-    const back = connect(server.httpPort, '127.0.0.1');
-    this.#sockets.push(front, back);
-    front.on('error', () => back.destroy()).pipe(back);
-    back.on('error', () => front.destroy());
-    if (this.losesResponses) back.once('data', () => front.destroy());
-    else back.pipe(front);
-  }
-
-  kill() {
-    this.#listener.close();
-    for (const socket of this.#sockets) socket.destroy();
-  }
-}
-
 /** Changes only the addresses of `site`. `chosen` is the upstream that nginx picks for this client. */
 async function startNginx(t, site = MANUAL) {
-  const upstreams = [new Upstream(), new Upstream(), new Upstream()];
-  const addresses = await Promise.all(upstreams.map((one) => one.listen()));
+  // Each proxy stands for one member of an ensemble.
+  const upstreams = await Promise.all(
+    [1, 2, 3].map(() => TcpProxy.start({ target: server.httpPort })),
+  );
+  const addresses = upstreams.map((one) => one.address);
   const address = `127.0.0.1:${await freePort()}`;
   const local = site
     .replace(/\bserver [^\s;{]+/g, () => `server ${addresses.shift()}`)
@@ -72,11 +46,11 @@ async function startNginx(t, site = MANUAL) {
   const nginx = launch(command, { logPath: join(prefix, 'error.log') });
   t.after(async () => {
     await end(nginx, 'SIGKILL');
-    for (const upstream of upstreams) upstream.kill();
+    for (const upstream of upstreams) await upstream.close();
   });
   const url = `http://${address}`;
   await untilReady(url);
-  return { url, upstreams, chosen: upstreams.find(({ connections }) => connections > 0) };
+  return { url, upstreams, chosen: upstreams.find(({ acceptedCount }) => acceptedCount > 0) };
 }
 
 const without = (directive) => MANUAL.replace(new RegExp(`${directive} .*`), '');
@@ -88,7 +62,7 @@ test('a write whose response is lost is not sent again', async (t) => {
     ['DELETE', 'node?path=/once&version=1'],
   ]) {
     const { url, chosen } = await startNginx(t);
-    chosen.losesResponses = true;
+    chosen.setFaults({ losesReplies: true });
     assert.equal((await callApi(url, ...write)).status, 502, write[0]);
   }
   const { items } = (await direct('GET', 'history?path=/once')).body;
@@ -101,7 +75,7 @@ test('a write whose response is lost is not sent again', async (t) => {
 test('without proxy_next_upstream, that write is applied twice', async (t) => {
   const { url, chosen } = await startNginx(t, without('proxy_next_upstream'));
   await direct('POST', 'node?path=/twice', {});
-  chosen.losesResponses = true;
+  chosen.setFaults({ losesReplies: true });
   const { body } = await callApi(url, 'PUT', 'node?path=/twice', { text: 'new', version: -1 });
   assert.equal(body.stat.version, 2);
 });
@@ -132,7 +106,7 @@ test('a large value passes, and a caller stays with one server', async (t) => {
   const data = Buffer.alloc(1_000_000, 0xfe).toString('base64');
   assert.equal((await callApi(url, 'POST', 'node?path=/large', { data })).status, 201);
   assert.equal((await callApi(url, 'GET', 'node?path=/large')).body.data, data);
-  assert.equal(upstreams.filter(({ connections }) => connections > 0).length, 1);
+  assert.equal(upstreams.filter(({ acceptedCount }) => acceptedCount > 0).length, 1);
 });
 
 test('in a browser', async (t) => {
@@ -172,7 +146,7 @@ test('in a browser', async (t) => {
     });
     await set('before');
     await page.waitForFunction(() => window.values.at(-1) === 'before');
-    chosen.kill();
+    await chosen.close();
     await set('after');
     await page.waitForFunction(() => window.values.slice(-2).join() === 'before,after');
   });

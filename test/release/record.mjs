@@ -12,12 +12,12 @@ import {
   rmSync,
   writeFileSync,
 } from 'node:fs';
-import { connect, createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { brotliCompressSync } from 'node:zlib';
 import { buildRelease, releasedCommit } from '../lib/builds.mjs';
 import { fourLetterWord } from '../lib/servers.mjs';
+import { TcpProxy } from '../lib/tcp-proxy.mjs';
 import { eventually } from '../lib/waiting.mjs';
 import { Connection } from '../lib/wire.mjs';
 import { Deployment, layouts, layoutsOf, testdata } from './deployment.mjs';
@@ -112,17 +112,9 @@ function logged(servers, text) {
 const lastServedTrees = {};
 
 /** While `body` runs, connections to one address reach another, as after a stale DNS record. */
-async function withRedirection(from, to, body) {
-  const sockets = [];
-  const listener = createServer((near) => {
-    const far = connect(to);
-    for (const socket of [near, far]) sockets.push(socket.on('error', () => {}));
-    near.pipe(far).pipe(near);
-  }).listen(from);
-  await body().finally(() => {
-    listener.close();
-    for (const socket of sockets) socket.destroy();
-  });
+async function withRedirection(listen, target, body) {
+  const proxy = await TcpProxy.start({ listen, target });
+  await body().finally(() => proxy.close());
 }
 
 /** Restores an ensemble beside the running one that it replaces, and lets them meet briefly. */

@@ -1,8 +1,6 @@
 // The Node.js client and the commands log in by Kerberos, on Quoll and on ZooKeeper.
 import assert from 'node:assert/strict';
-import { once } from 'node:events';
 import { renameSync, writeFileSync } from 'node:fs';
-import { connect as connectTcp, createServer } from 'node:net';
 import { after, before, describe, it } from 'node:test';
 import { AuthFailedError, connect } from '../../dist/client.js';
 import { kerberos } from '../../dist/kerberos.js';
@@ -10,6 +8,7 @@ import { scratchDirectory } from '../lib/builds.mjs';
 import { quoll, runQuoll } from '../lib/commands.mjs';
 import { Kdc, kerberosSection, realm } from '../lib/kdc.mjs';
 import { freePort, startServer, writeConfig } from '../lib/servers.mjs';
+import { TcpProxy } from '../lib/tcp-proxy.mjs';
 import { removeOnSuccess } from '../lib/testing.mjs';
 import { eventually } from '../lib/waiting.mjs';
 
@@ -50,22 +49,14 @@ async function startKerberized(kind) {
 
 /** A client whose connection `cut` closes. */
 async function connectThroughProxy(t, port, sasl) {
-  const sockets = [];
-  const proxy = createServer((near) => {
-    const far = connectTcp(port, '127.0.0.1');
-    sockets.push(
-      near.on('error', () => {}),
-      far.on('error', () => {}),
-    );
-    near.pipe(far).pipe(near);
-  });
-  await once(proxy.listen(0, '127.0.0.1').unref(), 'listening');
-  const zk = await connect(`localhost:${proxy.address().port}`, { sasl, sessionTimeoutMs: 40_000 });
-  t.after(() => zk.close());
+  const proxy = await TcpProxy.start({ target: port });
+  const zk = await connect(`localhost:${proxy.port}`, { sasl, sessionTimeoutMs: 40_000 });
+  t.after(() => zk.close().finally(() => proxy.close()));
   const cut = () => {
-    for (const socket of sockets.splice(0)) socket.destroy();
+    proxy.cut();
+    proxy.acceptedCount = 0;
   };
-  return { zk, cut, isDialling: () => sockets.length > 0 };
+  return { zk, cut, isDialling: () => proxy.acceptedCount > 0 };
 }
 
 const userOf = async (zk) => (await zk.whoAmI()).find(({ scheme }) => scheme === 'sasl')?.id;

@@ -2,8 +2,8 @@
 // their sessions last, and cut off, and servers are killed. What they protect checks their tokens.
 import { fork } from 'node:child_process';
 import { join } from 'node:path';
-import { startProxy } from '../../interop/lib/proxy.mjs';
 import { projectRoot } from '../../lib/servers.mjs';
+import { TcpProxy } from '../../lib/tcp-proxy.mjs';
 import { eventually, pauseMs } from '../../lib/waiting.mjs';
 import { withEnsemble } from '../lib/scenario.mjs';
 
@@ -72,7 +72,7 @@ class Locker {
 
   async open(ensemble) {
     const ports = ensemble.ids.map((id) => ensemble.port(id));
-    this.#proxies = await Promise.all(ports.map((port) => startProxy('127.0.0.1', port, null)));
+    this.#proxies = await Promise.all(ports.map((port) => TcpProxy.start({ target: port })));
   }
 
   start() {
@@ -109,13 +109,17 @@ class Locker {
     this.#process.kill(name);
   }
 
-  command(word) {
-    for (const proxy of this.#proxies) proxy.command(word);
+  setFaults(faults) {
+    for (const proxy of this.#proxies) proxy.setFaults(faults);
+  }
+
+  cut() {
+    for (const proxy of this.#proxies) proxy.cut();
   }
 
   close() {
     this.signal('SIGKILL');
-    for (const proxy of this.#proxies) proxy.close();
+    for (const proxy of this.#proxies) void proxy.close();
   }
 }
 
@@ -135,12 +139,12 @@ const strikes = {
     ({ victim }) => victim.signal('SIGCONT'),
   ],
   'is cut off': [
-    ({ victim }) => victim.command('refuse'),
-    ({ victim }) => victim.command('accept'),
+    ({ victim }) => victim.setFaults({ refuses: true }),
+    ({ victim }) => victim.setFaults({}),
   ],
   'hears nothing': [
-    ({ victim }) => victim.command('stall'),
-    ({ victim }) => victim.command('accept'),
+    ({ victim }) => victim.setFaults({ holdsRequests: true, holdsReplies: true }),
+    ({ victim }) => victim.setFaults({}),
   ],
 };
 
@@ -158,7 +162,7 @@ const faults = {
   ),
   'all lose their connections': async ({ lockers }) => {
     for (let i = 0; i < 10; i += 1) {
-      for (const locker of lockers) locker.command('cut');
+      for (const locker of lockers) locker.cut();
       await pauseMs(100);
     }
   },

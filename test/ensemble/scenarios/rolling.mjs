@@ -23,7 +23,7 @@ export async function run(context) {
         let exit = '';
         await scenario.fault(`SIGTERM of ${wasLeading ? 'leader' : 'follower'} ${id}`, {
           strike: async () => {
-            ensemble.links.hidesEndings = true;
+            ensemble.links.hideEndings();
             exit = await ensemble.kill(id, 'SIGTERM');
           },
           mend: () => {

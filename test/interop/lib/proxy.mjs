@@ -6,80 +6,21 @@
 //   stall    keep connections open, but pass no byte either way, until `accept`
 //   restart  kill the server behind the proxy (SIGKILL) and start it again on its data
 // Each command is answered by `done`.
-import { connect, createServer } from 'node:net';
+import { once } from 'node:events';
+import { createServer } from 'node:net';
+import { TcpProxy } from '../../lib/tcp-proxy.mjs';
 
-class CuttingProxy {
-  #links = new Set();
-  #target;
-  #mode = 'accept';
-
-  constructor(target) {
-    this.#target = target;
-  }
-
-  take(client) {
-    if (this.#mode === 'refuse') {
-      client.destroy();
-      return;
-    }
-    const upstream = connect(this.#target);
-    const link = { client, upstream, stalled: false };
-    this.#links.add(link);
-    for (const socket of [client, upstream]) {
-      socket.setNoDelay(true);
-      socket.on('error', () => this.#drop(link));
-      socket.on('close', () => this.#drop(link));
-    }
-    client.pipe(upstream);
-    upstream.pipe(client);
-    if (this.#mode === 'stall') this.#stall(link);
-  }
-
-  command(word) {
-    if (word === 'cut' || word === 'refuse') for (const link of [...this.#links]) this.#drop(link);
-    if (word === 'stall') for (const link of this.#links) this.#stall(link);
-    if (word === 'accept') for (const link of this.#links) this.#resume(link);
-    if (word !== 'cut') this.#mode = word;
-  }
-
-  #drop(link) {
-    this.#links.delete(link);
-    link.client.destroy();
-    link.upstream.destroy();
-  }
-
-  #stall(link) {
-    const { client, upstream } = link;
-    link.stalled = true;
-    client.unpipe(upstream);
-    upstream.unpipe(client);
-    client.pause();
-    upstream.pause();
-  }
-
-  #resume(link) {
-    if (!link.stalled) return;
-    const { client, upstream } = link;
-    link.stalled = false;
-    client.pipe(upstream);
-    upstream.pipe(client);
-  }
-}
-
-function listen(onConnection) {
-  return new Promise((done, failed) => {
-    const server = createServer(onConnection);
-    server.on('error', failed);
-    server.listen(0, '127.0.0.1', () => done(server));
-  });
-}
-
-const words = new Set(['cut', 'refuse', 'accept', 'stall']);
+const FAULTS = {
+  refuse: { refuses: true },
+  accept: {},
+  stall: { holdsRequests: true, holdsReplies: true },
+};
 
 function controller(proxy, restart) {
   const obey = async (word) => {
     if (word === 'restart') await restart();
-    else if (words.has(word)) proxy.command(word);
+    else if (word === 'cut') proxy.cut();
+    else if (word in FAULTS) proxy.setFaults(FAULTS[word]);
     else return 'unknown\n';
     return 'done\n';
   };
@@ -95,17 +36,14 @@ function controller(proxy, restart) {
 
 /** Listens on two free loopback ports: `address` for clients, `control` for commands. */
 export async function startProxy(host, port, restart) {
-  const proxy = new CuttingProxy({ host, port });
-  const front = await listen((client) => proxy.take(client));
-  const control = await listen(controller(proxy, restart));
+  const proxy = await TcpProxy.start({ target: { host, port } });
+  const control = createServer(controller(proxy, restart));
+  await once(control.listen(0, '127.0.0.1'), 'listening');
   return {
-    address: `127.0.0.1:${front.address().port}`,
+    address: proxy.address,
     control: `127.0.0.1:${control.address().port}`,
-    /** As by the control port, but for `restart`. */
-    command: (word) => proxy.command(word),
     close() {
-      proxy.command('refuse');
-      front.close();
+      void proxy.close();
       control.close();
     },
   };
