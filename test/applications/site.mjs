@@ -10,7 +10,7 @@ import { Ensemble } from '../lib/ensemble.mjs';
 import { assignments, compilePeer, javaCommand } from '../lib/java-peer.mjs';
 import { Peer } from '../lib/peer.mjs';
 import { fourLetterWord, projectRoot } from '../lib/servers.mjs';
-import { waitFor } from '../lib/waiting.mjs';
+import { waitFor, within } from '../lib/waiting.mjs';
 
 const WAIT_LIMIT_MS = 180_000;
 const STEP_LIMIT_MS = 420_000;
@@ -86,14 +86,10 @@ export class Site {
   }
 
   async step(title, body) {
-    let timer;
     const failure = new Promise((_, fail) => {
       this.#fail = fail;
-      timer = setTimeout(() => fail(new Error(`timed out: ${title}`)), STEP_LIMIT_MS);
     });
-    await this.#subtest(title, () =>
-      Promise.race([body(), failure]).finally(() => clearTimeout(timer)),
-    );
+    await this.#subtest(title, () => within(title, Promise.race([body(), failure]), STEP_LIMIT_MS));
   }
 
   /** Compiles `sources` for `java` and `peer`. The folder `classes` is on their class path. */

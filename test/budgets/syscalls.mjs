@@ -10,6 +10,7 @@ import { scratchDirectory } from '../lib/builds.mjs';
 import { testWithReport } from '../lib/report.mjs';
 import { freePort, startServer, writeConfig } from '../lib/servers.mjs';
 import { removeOnSuccess } from '../lib/testing.mjs';
+import { pauseMs } from '../lib/waiting.mjs';
 import { Connection, Fields, Flag, OpCode } from '../lib/wire.mjs';
 
 const { values: options } = parseArgs({
@@ -195,7 +196,7 @@ async function measure(directory) {
     for (const budget of budgets) {
       // The first run compiles, and lays out what the log needs next.
       await drive(connection, budget);
-      await new Promise((done) => setTimeout(done, 500));
+      await pauseMs(500);
       const from = lineCount();
       const startedMs = performance.now();
       await drive(connection, budget);

@@ -8,6 +8,7 @@ import { scratchDirectory } from '../lib/builds.mjs';
 import { testWithReport } from '../lib/report.mjs';
 import { freePort, startServer, writeConfig } from '../lib/servers.mjs';
 import { removeOnSuccess } from '../lib/testing.mjs';
+import { waitFor } from '../lib/waiting.mjs';
 import { Connection, encodeWrite, Flag, writeType } from '../lib/wire.mjs';
 import { Evidence } from './lib/evidence.mjs';
 import { readTrace, tracedCalls } from './lib/trace.mjs';
@@ -101,11 +102,9 @@ class Load {
 /** The tracer outlives the server for a moment; its last line tells that all is written. */
 async function traceOf(server, path) {
   const isComplete = new RegExp(`^${server.child.pid} .*\\+\\+\\+ (exited|killed)`, 'm');
-  for (;;) {
-    const text = readFileSync(path, 'latin1');
-    if (isComplete.test(text)) return text;
-    await new Promise((done) => setTimeout(done, 50));
-  }
+  const read = () => readFileSync(path, 'latin1');
+  await waitFor(() => isComplete.test(read()), Number.POSITIVE_INFINITY, 50);
+  return read();
 }
 
 /** Runs a server under strace with `settings`; answers what it did and what clients were told. */

@@ -7,14 +7,13 @@ import { mkdtempSync, readFileSync } from 'node:fs';
 import { createConnection } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { execute, quoll } from '../lib/commands.mjs';
 import { Ensemble } from '../lib/ensemble.mjs';
 import { zookeeperClassPath } from '../lib/jars.mjs';
 import { compileJava, javaCommand } from '../lib/java-peer.mjs';
 import { freePort, projectRoot, startServer, writeConfig } from '../lib/servers.mjs';
 import { removeOnSuccess, step, test } from '../lib/testing.mjs';
-import { eventually } from '../lib/waiting.mjs';
+import { eventually, pauseMs } from '../lib/waiting.mjs';
 import { Connection, Fields, Flag, OpCode } from '../lib/wire.mjs';
 
 const scratch = mkdtempSync(join(tmpdir(), 'quoll-limits-'));
@@ -40,7 +39,7 @@ async function openSessions(port) {
 /** The delay is the load: a client that sends its first bytes late. */
 async function greetLate(port, isRaised) {
   const socket = createConnection(port, '127.0.0.1').resume();
-  await (isRaised ? sleep(2_500) : once(socket, 'close'));
+  await (isRaised ? pauseMs(2_500) : once(socket, 'close'));
   assert.ok(socket.writable);
   socket.write('srvr');
   await once(socket, 'data');

@@ -17,7 +17,8 @@ export { classPath, projectRoot };
  * that it is meant for listens, which takes an observer that joins some seconds.
  */
 const firstPort = 10_000;
-const portCount = 22_000;
+/** Leaves room for `quoll ensemble`, which also listens 1000 above its base port. */
+const portCount = 21_000;
 const given = new Set();
 
 function isFree(port) {

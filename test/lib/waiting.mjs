@@ -33,3 +33,12 @@ export async function eventually(what, condition, limitMs = 20_000, everyMs = 20
   if (result === false) throw new Error(`not within ${limitMs} ms: ${what}`);
   return result;
 }
+
+/** The result of `promise`. Throws if it has not settled within `limitMs`. */
+export function within(what, promise, limitMs) {
+  let timer;
+  const late = new Promise((_, failed) => {
+    timer = setTimeout(failed, limitMs, new Error(`not within ${limitMs} ms: ${what}`));
+  });
+  return Promise.race([promise, late]).finally(() => clearTimeout(timer));
+}

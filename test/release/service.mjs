@@ -1,6 +1,6 @@
 // What a running ensemble offers to scripts and monitoring, as rows like those of surface.mjs.
 import { fourLetterWord, freePort } from '../lib/servers.mjs';
-import { eventually, pauseMs } from '../lib/waiting.mjs';
+import { eventually, waitFor } from '../lib/waiting.mjs';
 import { quoll, schemaRows } from './surface.mjs';
 
 const PAGES = ['/', '/livez', '/readyz', '/metrics', '/commands', '/api/v1/openapi.json'];
@@ -123,7 +123,6 @@ export async function serviceOf(build, deployment, expected) {
     );
     return expected?.every((name) => name in table || /^(json|shell) /.test(name));
   };
-  const deadline = performance.now() + 20_000;
-  while (!(await ask()) && performance.now() < deadline) await pauseMs(500);
+  await waitFor(ask, 20_000, 500);
   return { ...table, ...Object.fromEntries(await commandsOf(build, servers)) };
 }

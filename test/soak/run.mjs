@@ -8,7 +8,7 @@ import { testWithReport } from '../lib/report.mjs';
 import { SEED } from '../lib/seed.mjs';
 import { freePort, projectRoot, startServer, writeConfig } from '../lib/servers.mjs';
 import { removeOnSuccess } from '../lib/testing.mjs';
-import { pauseMs } from '../lib/waiting.mjs';
+import { pauseMs, waitFor } from '../lib/waiting.mjs';
 import {
   deleteBelow,
   Glutton,
@@ -149,14 +149,13 @@ function judgeSeries(report, series) {
 
 /** Waits until everything that was temporary is gone, sessions that expire included. */
 async function settled(place, first) {
-  const deadline = performance.now() + cleanupLimitMs;
-  let last = await sample(place);
-  while (performance.now() < deadline) {
-    const { sessions, watches, ephemerals } = last;
-    if (sessions + watches + ephemerals === 0 && last.descriptors <= first.descriptors + 2) break;
-    await pauseMs(500);
+  let last;
+  const isClean = async () => {
     last = await sample(place);
-  }
+    const { sessions, watches, ephemerals } = last;
+    return sessions + watches + ephemerals === 0 && last.descriptors <= first.descriptors + 2;
+  };
+  await waitFor(isClean, cleanupLimitMs, 500);
   return last;
 }
 

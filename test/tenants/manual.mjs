@@ -18,12 +18,6 @@ function blocksOf(language) {
   return [...page.matchAll(pattern)].map(([, text]) => text);
 }
 
-/** `quoll ensemble` also listens at base + 1000, which must stay below the ephemeral ports. */
-async function freeBasePort() {
-  const port = await freePort();
-  return port < 31_000 ? port : freeBasePort();
-}
-
 async function startEnsemble(t, cwd, port) {
   const child = spawn(process.execPath, [QUOLL, 'ensemble', '--client-port-base', port], { cwd });
   const closed = once(child, 'close');
@@ -43,7 +37,7 @@ async function startEnsemble(t, cwd, port) {
 test('the manual leads two teams from nothing to a limit', { timeout: 900_000 }, async (t) => {
   const cwd = scratchDirectory('tenants-manual');
   removeOnSuccess(cwd);
-  const port = await freeBasePort();
+  const port = await freePort();
   writeFileSync(join(cwd, 'tenants.yaml'), blocksOf('yaml')[0]);
   await startEnsemble(t, cwd, port);
   const env = { ...process.env, FORCE_COLOR: '0' };

@@ -17,17 +17,11 @@ const LONG_RUNNING = /quoll (ensemble|serve|watch)|node lock\.mjs/;
 
 const page = readFileSync(join(projectRoot, 'docs/start.md'), 'utf8');
 const directory = scratchDirectory('tutorial');
-const basePort = await freeBasePort();
+const basePort = await freePort();
 const terminals = new Map();
 const running = new Set();
 /** The page assumes that server 2 leads. This is the server that led when the page killed it. */
 let killedId = 2;
-
-/** `quoll ensemble` also listens at base + 1000, which must stay below the ephemeral ports. */
-async function freeBasePort() {
-  const port = await freePort();
-  return port < 31_000 ? port : freeBasePort();
-}
 
 function blocksOf(language) {
   const pattern = new RegExp(`^\`\`\`${language}\\n([\\s\\S]*?)^\`\`\`$`, 'gm');

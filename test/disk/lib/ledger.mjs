@@ -1,5 +1,7 @@
 // Writers that keep books: what was acknowledged, what was refused, what was never answered. After
 // a crash the server's tree must agree with the books.
+
+import { within } from '../../lib/waiting.mjs';
 import { Connection, Flag } from '../../lib/wire.mjs';
 import { patienceMs } from './place.mjs';
 
@@ -32,9 +34,8 @@ export class Ledger {
   /** No new writes; waits for the answers of those under way, or for the connections' end. */
   async stop(timeoutMs = patienceMs) {
     for (const writer of this.#writers) writer.isRunning = false;
-    const late = new Promise((done) => setTimeout(done, timeoutMs, false).unref());
     const settled = Promise.all(this.#writers.map((writer) => writer.settled())).then(() => true);
-    const isSettled = await Promise.race([settled, late]);
+    const isSettled = await within('all answers', settled, timeoutMs).catch(() => false);
     for (const writer of this.#writers) writer.connection?.drop();
     return isSettled;
   }

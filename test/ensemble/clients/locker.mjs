@@ -1,6 +1,7 @@
 // Takes a lock, or leads, again and again: locker.mjs CONNECT-STRING mutex|latch. While it does, it
 // tells its parent when it was sure of that, and counts the parent's number up with its token.
 import { connect, LeaderLatch, Mutex } from '../../../dist/client.js';
+import { pauseMs } from '../../lib/waiting.mjs';
 
 const [servers, kind] = process.argv.slice(2);
 const sessionTimeoutMs = 2_000;
@@ -34,7 +35,7 @@ async function critical(holding) {
   if (!claim(holding)) return;
   const { answer: value, clings } = await ask({ read: token });
   for (let i = 0; clings || i < 5; i += 1) {
-    await new Promise((done) => setTimeout(done, Math.random() * 4));
+    await pauseMs(Math.random() * 4);
     if (!claim(holding)) break;
   }
   // Also where it is not sure any more: it is the token that has to keep a late write out.

@@ -2,7 +2,7 @@
 import { cpSync, rmSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { runQuoll } from '../../lib/commands.mjs';
-import { eventually, pauseMs } from '../../lib/waiting.mjs';
+import { eventually, waitFor, within } from '../../lib/waiting.mjs';
 import { Connection, Flag } from '../../lib/wire.mjs';
 import { dialOne } from './dial.mjs';
 
@@ -27,7 +27,7 @@ async function tryCreate(port, path) {
   const connection = await Connection.open(port, null, 0, 4000, answerMs).catch(() => null);
   if (connection === null) return false;
   const write = connection.write({ kind: 'create', path, data: '', flags: Flag.persistent });
-  const reply = await Promise.race([write.catch(() => null), pauseMs(answerMs)]);
+  const reply = await within('a reply', write, answerMs).catch(() => null);
   connection.drop();
   // NodeExists: an earlier attempt was decided, and its reply was lost.
   return reply?.err === 0 || reply?.err === -110;
@@ -46,14 +46,12 @@ export function create(ensemble, id, path) {
 /** Once the servers listen, tries for a while to write through each. Returns a problem, or null. */
 export async function expectNoWrite(ensemble, ids, extraMs = 0) {
   for (const id of ids) await ensemble.listening(id);
-  const deadline = performance.now() + electionsMs + extraMs;
-  while (performance.now() < deadline) {
+  const findWriter = async () => {
     for (const id of ids) {
       if (await tryCreate(ensemble.port(id), '/unexpected')) return `server ${id} accepted a write`;
     }
-    await pauseMs(100);
-  }
-  return null;
+  };
+  return (await waitFor(findWriter, electionsMs + extraMs, 100)) || null;
 }
 
 /** Runs `read` in a new session at this server, after a sync. */

@@ -3,6 +3,7 @@
 import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
 import { connect } from 'node:net';
+import { within } from '../../lib/waiting.mjs';
 
 export { eventually } from '../../lib/waiting.mjs';
 
@@ -23,20 +24,11 @@ export async function proxy(word) {
   if (String(answer) !== 'done\n') throw new Error(`the proxy answers ${answer}`);
 }
 
-function withLimit(promise) {
-  let timer;
-  const limit = new Promise((_, failed) => {
-    const late = new Error(`not finished after ${checkLimitMs / 1000} s`);
-    timer = setTimeout(() => failed(late), checkLimitMs);
-  });
-  return Promise.race([promise, limit]).finally(() => clearTimeout(timer));
-}
-
 async function runOne({ name, body }) {
   const started = Date.now();
   const root = `/interop-js-${randomBytes(6).toString('hex')}`;
   try {
-    await withLimit(body(root));
+    await within('the check ends', body(root), checkLimitMs);
     console.log(`ok ${Date.now() - started} ${name}`);
     return true;
   } catch (error) {

@@ -1,6 +1,7 @@
 // Quoll's own client against one server: main.mjs HOST:PORT. From dist, as a user would have it.
 import { createHash } from 'node:crypto';
 import { projectRoot } from '../../lib/servers.mjs';
+import { pauseMs } from '../../lib/waiting.mjs';
 import { check, eventually, proxy, runAll } from '../lib/checks.mjs';
 
 const {
@@ -335,7 +336,7 @@ check('a write in doubt is a ConnectionLossError that says so', async (root) => 
   await zk.create(root);
   await proxy('stall');
   const write = fails(ConnectionLossError, zk.setData(root, 'x'));
-  await new Promise((done) => setTimeout(done, 100));
+  await pauseMs(100);
   await proxy('cut');
   await proxy('accept');
   equal((await write).isOutcomeUnknown, true, 'in doubt');
