@@ -11,7 +11,7 @@ import { testWithReport } from '../lib/report.mjs';
 import { freePort, startServer, writeConfig } from '../lib/servers.mjs';
 import { removeOnSuccess } from '../lib/testing.mjs';
 import { pauseMs } from '../lib/waiting.mjs';
-import { Connection, Fields, Flag, OpCode } from '../lib/wire.mjs';
+import { Connection, Fields, OpCode } from '../lib/wire.mjs';
 
 const { values: options } = parseArgs({
   options: {
@@ -191,7 +191,7 @@ async function measure(directory) {
   try {
     const connection = await Connection.open(port);
     for (const path of [root, `${root}/n`]) {
-      await connection.write({ kind: 'create', path, data: '', flags: Flag.persistent });
+      await connection.create(path);
     }
     for (const budget of budgets) {
       // The first run compiles, and lays out what the log needs next.

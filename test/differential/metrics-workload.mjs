@@ -21,8 +21,8 @@ async function mntr(port) {
 }
 
 const create = (client, path, flags = Flag.persistent, data = 'value') =>
-  client.write({ kind: 'create', path, data, flags });
-const watch = (client, op, path) => client.call(op, new Fields().text(path).flag(true).done());
+  client.create(path, { data, flags });
+const watch = (client, op, path) => client.read(op, path, { watch: true });
 
 async function readAndWrite(writer, watcher) {
   await create(writer, '/a');
@@ -33,12 +33,12 @@ async function readAndWrite(writer, watcher) {
   await watch(watcher, OpCode.getChildren2, '/a');
   await create(writer, '/a/b');
   for (let i = 0; i < 20; i += 1) {
-    await writer.write({ kind: 'set', path: '/a', data: `value ${i}`, version: -1 });
+    await writer.set('/a', `value ${i}`);
     await writer.getData('/a');
   }
   await watcher.sync();
   await watch(watcher, OpCode.getData, '/a/b');
-  await writer.write({ kind: 'delete', path: '/a/b', version: -1 });
+  await writer.delete('/a/b');
   const parts = ['/m1', '/m2'].map((path) => ({ kind: 'create', path, data: '', flags: 0 }));
   await writer.write({ kind: 'multi', parts });
   await create(writer, '/ephemeral', Flag.ephemeral);

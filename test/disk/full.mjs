@@ -101,7 +101,7 @@ class Scenario {
     this.disk.makeSpace();
     const started = performance.now();
     const isBack = await waitFor(async () => {
-      const reply = await this.reader.write({ kind: 'set', path: '/', data: 'x', version: -1 });
+      const reply = await this.reader.set('/', 'x');
       return reply.err === 0;
     }, patienceMs);
     const tookMs = Math.round(performance.now() - started);

@@ -5,7 +5,7 @@
 import { Random } from '../durability/lib/random.mjs';
 import { sequenceRoot, sharedRoot, Worker } from '../durability/lib/worker.mjs';
 import { pauseMs } from '../lib/waiting.mjs';
-import { Connection, Flag } from '../lib/wire.mjs';
+import { Connection } from '../lib/wire.mjs';
 import { compileShim, Device } from './lib/device.mjs';
 import { Place } from './lib/place.mjs';
 
@@ -44,7 +44,7 @@ class Rounds {
     await this.place.start();
     const setup = await Connection.open(this.place.port);
     for (const path of ['/load', sharedRoot, sequenceRoot]) {
-      await setup.write({ kind: 'create', path, data: '', flags: Flag.persistent });
+      await setup.create(path);
     }
     for (let i = 0; i < workerCount; i += 1) {
       const worker = new Worker(`w${i}`, new Random(this.#random.between(1, 2 ** 31)));

@@ -48,7 +48,7 @@ class Rounds {
     await this.#start();
     const setup = await Connection.open(this.port);
     for (const path of ['/load', sharedRoot, sequenceRoot]) {
-      await setup.write({ kind: 'create', path, data: '', flags: Flag.persistent });
+      await setup.create(path);
     }
     await setup.closeSession();
     for (let i = 0; i < Number(options.workers); i += 1) {

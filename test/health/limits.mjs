@@ -24,7 +24,7 @@ const MULTI_READ = 22;
 
 const succeeds = async (reply) => assert.equal((await reply).err, 0);
 const create = (client, path, bytes = 0) =>
-  succeeds(client.write({ kind: 'create', path, data: 'x'.repeat(bytes), flags: Flag.persistent }));
+  succeeds(client.create(path, { data: 'x'.repeat(bytes) }));
 
 /** A load that makes `count` calls on one connection. */
 const repeated = (count, call) => async (port) => {

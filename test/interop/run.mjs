@@ -124,7 +124,7 @@ async function minorityTarget(name) {
   const others = ensemble.ids.filter((id) => id !== left);
   const port = ensemble.port(left);
   const setup = await Connection.open(port);
-  await setup.write({ kind: 'create', path: '/read-only', data: 'written before', flags: 0 });
+  await setup.create('/read-only', { data: 'written before' });
   await setup.closeSession();
   for (const id of others) await ensemble.kill(id);
   await eventually('it serves reads', async () => (await fourLetterWord(port, 'isro')) === 'ro');

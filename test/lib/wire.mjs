@@ -341,9 +341,37 @@ export class Connection {
     return this.call(writeType(write), encodeWrite(write));
   }
 
+  /** `data` may be null, which ZooKeeper distinguishes from empty. */
+  create(path, { data = '', flags = Flag.persistent, acl = openAcl, ttlMs } = {}) {
+    const fields = new Fields().text(path);
+    if (data === null) fields.int(-1);
+    else fields.text(data);
+    fields.raw(acl);
+    if (ttlMs) return this.call(OpCode.createTtl, fields.int(Flag.ttl).long(ttlMs).done());
+    const type = flags === Flag.container ? OpCode.createContainer : OpCode.create;
+    return this.call(type, fields.int(flags).done());
+  }
+
+  set(path, data) {
+    return this.write({ kind: 'set', path, data, version: -1 });
+  }
+
+  delete(path) {
+    return this.write({ kind: 'delete', path, version: -1 });
+  }
+
+  /** The undecoded reply to `exists`, `getData` or either `getChildren`. */
+  read(type, path, { watch = false } = {}) {
+    return this.call(type, new Fields().text(path).flag(watch).done());
+  }
+
+  addWatch(path, { recursive = false } = {}) {
+    return this.call(OpCode.addWatch, new Fields().text(path).int(Number(recursive)).done());
+  }
+
   /** `{ data, stat }`, or null when there is no such node. */
   async getData(path) {
-    const reply = await this.call(OpCode.getData, new Fields().text(path).flag(false).done());
+    const reply = await this.read(OpCode.getData, path);
     if (reply.err === -101) return null;
     if (reply.err !== 0) throw new Error(`getData ${path}: code ${reply.err}`);
     const reader = new Reader(reply.body);
@@ -352,7 +380,7 @@ export class Connection {
 
   /** `{ names, stat }`, or null when there is no such node. */
   async getChildren(path) {
-    const reply = await this.call(OpCode.getChildren2, new Fields().text(path).flag(false).done());
+    const reply = await this.read(OpCode.getChildren2, path);
     if (reply.err === -101) return null;
     if (reply.err !== 0) throw new Error(`getChildren ${path}: code ${reply.err}`);
     const reader = new Reader(reply.body);
@@ -368,7 +396,7 @@ export class Connection {
 
   /** Events of all changes of `path` come to `onEvent` as long as this connection lives. */
   async addPersistentWatch(path) {
-    const reply = await this.call(OpCode.addWatch, new Fields().text(path).int(0).done());
+    const reply = await this.addWatch(path);
     if (reply.err !== 0) throw new Error(`addWatch ${path}: code ${reply.err}`);
   }
 

@@ -17,7 +17,7 @@ import {
 } from '../lib/servers.mjs';
 import { eventually } from '../lib/waiting.mjs';
 import { Connection, Fields, Flag, openAcl } from '../lib/wire.mjs';
-import { create, populate, resume, sessionTimeoutMs, syncedTree } from '../release/tree.mjs';
+import { populate, resume, sessionTimeoutMs, syncedTree } from '../release/tree.mjs';
 
 const SETTINGS = { maxSessionTimeout: sessionTimeoutMs, forceSync: 'no', preAllocSize: 256 };
 const CASES = [
@@ -106,10 +106,10 @@ async function useKeeperWrites(connection) {
 
 async function useQuoll(port, isExtended = true) {
   const connection = await Connection.open(port);
-  const { body } = await create(connection, '/early/queue/item-', { flags: Flag.sequential });
+  const { body } = await connection.create('/early/queue/item-', { flags: Flag.sequential });
   assert.match(String(body), /item-0000000002$/);
   if (isExtended) {
-    await connection.write({ kind: 'delete', path: '/early/container/child', version: -1 });
+    await connection.delete('/early/container/child');
     await eventually(
       'the container goes',
       async () => !(await connection.getData('/early/container')),

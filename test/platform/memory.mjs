@@ -14,8 +14,7 @@ const [MULTI_READ, GET_EPHEMERALS] = [22, 103];
 const CONTAINER_MIB = 512;
 const large = 'x'.repeat(1_000_000);
 const times = (count, make) => Array.from({ length: count }, (_, i) => make(i));
-const create = (zk, path, data = '', flags = 0) => zk.write({ kind: 'create', path, data, flags });
-const watch = (zk, path) => zk.call(OpCode.addWatch, new Fields().text(path).int(1).done());
+const watch = (zk, path) => zk.addWatch(path, { recursive: true });
 const readLarge = new Fields().text('/a').flag(false).done();
 
 async function untilRejected(code, depth, send) {
@@ -44,26 +43,26 @@ const cases = {
     await fillWatches(zk);
     await fillAcls(zk);
   },
-  tree: (zk) => untilRejected(QUOTA, 64, (n) => create(zk, `/${n}`, large)),
+  tree: (zk) => untilRejected(QUOTA, 64, (n) => zk.create(`/${n}`, { data: large })),
   async ephemerals(zk) {
-    await create(zk, `/${large}`);
-    for (let i = 0; i < 300; i++) await create(zk, `/${large}/${i}`, '', Flag.ephemeral);
+    await zk.create(`/${large}`);
+    for (let i = 0; i < 300; i++) await zk.create(`/${large}/${i}`, { flags: Flag.ephemeral });
     assert.equal((await zk.call(GET_EPHEMERALS, new Fields().text('/').done())).err, MARSHALLING);
     await zk.closeSession();
   },
   async 'multi-read'(zk) {
-    await create(zk, '/a', large);
+    await zk.create('/a', { data: large });
     const body = new Fields();
     times(5000, () => body.int(OpCode.getData).flag(false).int(-1).raw(readLarge));
     const reply = await zk.call(MULTI_READ, body.int(-1).flag(true).int(-1).done());
     assert.equal(reply.err, MARSHALLING);
   },
   async 'unread-replies'(zk, open) {
-    await create(zk, '/a', large);
+    await zk.create('/a', { data: large });
     const slow = await Promise.all(times(30, open));
     for (const [i, one] of slow.entries()) {
       one.socket.pause().cork();
-      create(one, `/a/${i}`).catch(() => {});
+      one.create(`/a/${i}`).catch(() => {});
       times(100, () => one.send(OpCode.getData, readLarge, () => {}));
       one.socket.uncork();
     }
@@ -71,12 +70,12 @@ const cases = {
   },
   async 'unread-events'(zk, open) {
     const path = `/${large}`;
-    await create(zk, path);
+    await zk.create(path);
     for (const one of await Promise.all(times(30, open))) {
       await watch(one, '/');
       one.socket.pause();
     }
-    for (let i = 0; i < 40; i++) await zk.write({ kind: 'set', path, data: '', version: -1 });
+    for (let i = 0; i < 40; i++) await zk.set(path, '');
   },
   async identities(_, open) {
     for (const [i, one] of (await Promise.all(times(500, open))).entries()) {

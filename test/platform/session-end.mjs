@@ -63,7 +63,7 @@ class Site {
 
   /** The sessions take turns. `nameOf` gives each name's prefix. Returns the number of ephemerals. */
   async leak(sessions, parent = PARENT, nameOf = () => 'i-') {
-    await sessions[0].write({ kind: 'create', path: parent, data: '', flags: 0 });
+    await sessions[0].create(parent);
     const flags = Flag.ephemeral | Flag.sequential;
     const part = () => ({ kind: 'create', path: `${parent}/${nameOf()}`, data: '', flags });
     const length = Math.ceil(MULTI_BYTES / (part().path.length + 60));
@@ -173,7 +173,7 @@ const cases = {
       let longestMs = 0;
       while (!site.log.includes(AUDITED)) {
         const sentMs = performance.now();
-        await writer.write({ kind: 'delete', path: '/absent', version: -1 }).catch(async () => {
+        await writer.delete('/absent').catch(async () => {
           site.t.diagnostic(`server ${index + 1} has disconnected its client`);
           const resume = () => Connection.open(ensemble.port(index + 1), first, 0, 10_000);
           writer = await eventually('it reconnects', () => resume().catch(() => null), WAIT_MS);

@@ -68,15 +68,14 @@ async function start(t, binary, settingsOf) {
   await ensemble.startAll();
   await eventually('the leader', async () => (await ensemble.leader()) === LEADER, 60_000);
   const connection = await Connection.open(ensemble.port(AWAY));
-  await connection.write({ kind: 'create', path: '/bulk', data: '', flags: 0 });
+  await connection.create('/bulk');
   await connection.closeSession();
   return ensemble;
 }
 
 async function write(ensemble, isEnough) {
   const connection = await Connection.open(ensemble.port(LEADER));
-  for (let count = 0; !isEnough(count); count++)
-    await connection.write({ kind: 'set', path: '/bulk', data: VALUE, version: -1 });
+  for (let count = 0; !isEnough(count); count++) await connection.set('/bulk', VALUE);
   await connection.closeSession();
 }
 

@@ -26,7 +26,7 @@ import { recordUndo } from './saved-undo.mjs';
 import { serviceOf } from './service.mjs';
 import { quoll, surfaceOf } from './surface.mjs';
 import { leaveSlowedTenants, leaveTenants } from './tenants.mjs';
-import { create, owner, populate, syncedTree } from './tree.mjs';
+import { owner, populate, syncedTree } from './tree.mjs';
 
 const commit = process.argv[2] ?? releasedCommit;
 assert.match(commit, /^[0-9a-f]{7,40}$/, 'the argument must be a commit hash');
@@ -292,11 +292,11 @@ const recipes = {
     const servers = await deployment.launch('quoll', await deployment.configure());
     const client = await Connection.open(servers[0].port);
     const paths = Array.from({ length: 30_000 }, (_, index) => `/mass/${index}`);
-    await create(client, '/mass');
-    await Promise.all(paths.map((path) => create(client, path, { data: path.padEnd(100) })));
+    await client.create('/mass');
+    await Promise.all(paths.map((path) => client.create(path, { data: path.padEnd(100) })));
     const sessions = { '/snapshot': await populate(servers[0].port, '/snapshot') };
     const deleted = paths.filter((_, index) => index % 500 !== 499);
-    await Promise.all(deleted.map((path) => client.write({ kind: 'delete', path, version: -1 })));
+    await Promise.all(deleted.map((path) => client.delete(path)));
     await client.closeSession();
     await logged(servers, 'released the memory of deleted znodes');
     await deployment.stop('SIGTERM');

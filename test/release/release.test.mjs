@@ -10,14 +10,14 @@ import { ExitCode } from '../../src/cli/exit-code.ts';
 import { buildWorkingTree, releasedCommits } from '../lib/builds.mjs';
 import { freePort, writeConfig } from '../lib/servers.mjs';
 import { eventually } from '../lib/waiting.mjs';
-import { Connection, Fields, Flag, OpCode, Reader } from '../lib/wire.mjs';
+import { Connection, Flag, OpCode, Reader } from '../lib/wire.mjs';
 import { canOverlap, Deployment, layouts, layoutsOf, testdata } from './deployment.mjs';
 import { connectWith, continueRecipes } from './recipes.mjs';
 import { undoneContents, undoneRoot } from './saved-undo.mjs';
 import { serviceOf } from './service.mjs';
 import { breakingChanges, quoll, surfaceOf } from './surface.mjs';
 import { expectPolicyEnforced } from './tenants.mjs';
-import { create, owner, readTree, resume, syncedTree } from './tree.mjs';
+import { owner, readTree, resume, syncedTree } from './tree.mjs';
 
 const SUPER_USER = 'digest:super:admin';
 const NO_AUTH = -102;
@@ -48,12 +48,11 @@ async function fillCodeCache() {
 async function expectUsable(port, root, session) {
   const client = await resume(port, session);
   expect(String(client.sessionId)).toBe(session.id);
-  const read = new Fields().text(`${root}/private`).flag(false).done();
-  expect((await client.call(OpCode.getData, read)).err).toBe(NO_AUTH);
+  expect((await client.read(OpCode.getData, `${root}/private`)).err).toBe(NO_AUTH);
   await client.authenticate('digest', owner);
   expect((await client.getData(`${root}/private`)).data).toBe('classified');
-  expect((await create(client, `${root}/limited/extra`)).err).toBe(QUOTA_EXCEEDED);
-  const { body } = await create(client, `${root}/queue/item-`, { flags: Flag.sequential });
+  expect((await client.create(`${root}/limited/extra`)).err).toBe(QUOTA_EXCEEDED);
+  const { body } = await client.create(`${root}/queue/item-`, { flags: Flag.sequential });
   expect(new Reader(body).text()).toBe(`${root}/queue/item-0000000002`);
   await client.closeSession();
   expect(Object.keys(await syncedTree(port, root))).not.toContain(`${root}/ephemeral`);
@@ -157,7 +156,7 @@ describe.each(releasedCommits)('release %s', (commit) => {
         expect(own(await restoredTree())).toEqual(own(pinned(`${name}-tree`)));
 
         const [port] = await source.start();
-        await create(await Connection.open(port), '/log/upgraded');
+        await (await Connection.open(port)).create('/log/upgraded');
         await eventually(
           'the write is archived',
           async () => {
@@ -276,7 +275,7 @@ describe.each(releasedCommits)('release %s', (commit) => {
     const [port] = await restored(layouts.standalone).start({ settings });
     const client = await Connection.open(port);
     for (const root of Object.keys(pinned('standalone-sessions'))) {
-      await client.write({ kind: 'delete', path: `${root}/container/child`, version: -1 });
+      await client.delete(`${root}/container/child`);
       for (const path of [`${root}/ttl-short`, `${root}/container`]) {
         await eventually(`${path} is reaped`, async () => (await client.getData(path)) === null);
       }

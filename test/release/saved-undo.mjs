@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { setImmediate } from 'node:timers/promises';
 import { runQuoll } from '../lib/commands.mjs';
 import { Connection } from '../lib/wire.mjs';
-import { create, populate, syncedTree } from './tree.mjs';
+import { populate, syncedTree } from './tree.mjs';
 
 export const undoneRoot = '/undone';
 const hashOf = (data) => data && createHash('sha256').update(data).digest('hex');
@@ -32,7 +32,7 @@ export async function recordUndo({ binary }, port, dataDirectory) {
   // Only an undo that needs several writes saves its source.
   const client = await Connection.open(port);
   for (const name of 'abc')
-    await create(client, `${undoneRoot}/${name}`, { data: name.repeat(500_000) });
+    await client.create(`${undoneRoot}/${name}`, { data: name.repeat(500_000) });
   await client.closeSession();
   const contents = await undoneContents(port);
   const { czxid } = (await syncedTree(port))[`${undoneRoot}/c`];

@@ -80,7 +80,7 @@ function connect(ensemble, id) {
 
 async function create(ensemble, path) {
   const connection = await connect(ensemble, 1);
-  await connection.write({ kind: 'create', path, data: dataOf(path), flags: 0 });
+  await connection.create(path, { data: dataOf(path) });
   await connection.closeSession();
 }
 

@@ -2,8 +2,7 @@
 import assert from 'node:assert/strict';
 import { createHash } from 'node:crypto';
 import { writeFileSync } from 'node:fs';
-import { Connection, Fields, OpCode } from '../lib/wire.mjs';
-import { create } from './tree.mjs';
+import { Connection, OpCode } from '../lib/wire.mjs';
 
 const NO_AUTH = -102;
 const QUOTA_EXCEEDED = -125;
@@ -51,10 +50,9 @@ export async function expectPolicyEnforced(port) {
   await shop.authenticate('digest', login('shop'));
   await billing.authenticate('digest', login('billing'));
   assert.equal((await shop.getData('/teams/billing/item')).data, 'billing');
-  assert.equal((await create(shop, '/teams/billing/other')).err, NO_AUTH);
-  assert.equal((await create(shop, '/teams/shop/other')).err, QUOTA_EXCEEDED);
-  const read = new Fields().text('/teams/shop/item').flag(false).done();
-  assert.equal((await billing.call(OpCode.getData, read)).err, NO_AUTH);
+  assert.equal((await shop.create('/teams/billing/other')).err, NO_AUTH);
+  assert.equal((await shop.create('/teams/shop/other')).err, QUOTA_EXCEEDED);
+  assert.equal((await billing.read(OpCode.getData, '/teams/shop/item')).err, NO_AUTH);
   const removal = { kind: 'delete', path: '/teams/billing/item', version: -1 };
   assert.equal((await billing.write(removal)).err, NO_AUTH);
   await Promise.all([shop.closeSession(), billing.closeSession()]);

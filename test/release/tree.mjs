@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { createHash } from 'node:crypto';
 import { waitUnderLoad } from '../lib/waiting.mjs';
-import { Connection, Fields, Flag, OpCode, openAcl, Reader } from '../lib/wire.mjs';
+import { Connection, Fields, Flag, OpCode, Reader } from '../lib/wire.mjs';
 
 export const owner = 'alice:secret';
 export const sessionTimeoutMs = 600_000;
@@ -13,17 +13,6 @@ function privateAcl(address) {
   const digest = `alice:${createHash('sha1').update(owner).digest('base64')}`;
   const fields = new Fields().int(2).int(31).text('digest').text(digest);
   return fields.int(1).text('ip').text(address).done();
-}
-
-/** Returns the reply. `data` may be null, which ZooKeeper distinguishes from empty. */
-export function create(connection, path, { data = '', flags = 0, acl = openAcl, ttlMs } = {}) {
-  const fields = new Fields().text(path);
-  if (data === null) fields.int(-1);
-  else fields.bytes(Buffer.from(data));
-  fields.raw(acl);
-  if (ttlMs) return connection.call(OpCode.createTtl, fields.int(Flag.ttl).long(ttlMs).done());
-  const type = flags === Flag.container ? OpCode.createContainer : OpCode.create;
-  return connection.call(type, fields.int(flags).done());
 }
 
 async function bodyOf(request) {
@@ -65,7 +54,7 @@ export async function populate(port, root, isExtended = true) {
   const connection = await Connection.open(port, null, 0, sessionTimeoutMs);
   for (const [path, options] of znodesUnder(root, acl)) {
     if (isExtended || !/\/(ttl|container)/.test(path))
-      await bodyOf(create(connection, path, options));
+      await bodyOf(connection.create(path, options));
   }
   const parts = [
     { kind: 'set', path: `${root}/changed`, data: 'second', version: 0 },

@@ -34,7 +34,7 @@ async function connect(port, previous = null) {
 }
 
 async function create(client, path, flags = Flag.persistent) {
-  expect(await client.write({ kind: 'create', path, data: path, flags })).toMatchObject({ err: 0 });
+  expect(await client.create(path, { data: path, flags })).toMatchObject({ err: 0 });
 }
 
 async function expectStored(client, paths) {

@@ -9,6 +9,7 @@ import { SEED } from '../lib/seed.mjs';
 import { freePort, projectRoot, startServer, writeConfig } from '../lib/servers.mjs';
 import { removeOnSuccess } from '../lib/testing.mjs';
 import { pauseMs, waitFor } from '../lib/waiting.mjs';
+import { Connection } from '../lib/wire.mjs';
 import {
   deleteBelow,
   Glutton,
@@ -19,7 +20,6 @@ import {
   Writer,
   whilePaused,
 } from './lib/actors.mjs';
-import { Client } from './lib/client.mjs';
 import {
   growthPerOperation,
   LIMITS,
@@ -180,24 +180,24 @@ function judgeEnd(report, first, last, series) {
 }
 
 async function prepare(port) {
-  const client = await Client.open(port, 10_000);
-  await client.create(root, Buffer.alloc(0));
-  await client.create(`${root}/visitors`, Buffer.alloc(0));
-  await client.close();
+  const client = await Connection.open(port, null, 0, 10_000);
+  await client.create(root);
+  await client.create(`${root}/visitors`);
+  await client.closeSession();
 }
 
 async function clean(port) {
-  const client = await Client.open(port, 30_000);
+  const client = await Connection.open(port, null, 0, 30_000);
   await deleteBelow(client, root);
-  await client.close();
+  await client.closeSession();
 }
 
 async function restarts(report, configPath, port, server) {
   await server.stop();
   const again = await startServer('quoll', configPath, port, { binary: options.binary });
-  const client = await Client.open(port, 10_000);
-  const { names } = await client.children('/');
-  await client.close();
+  const client = await Connection.open(port, null, 0, 10_000);
+  const { names } = await client.getChildren('/');
+  await client.closeSession();
   await again.stop();
   report.check('stops in order, and starts again with an empty tree', [
     server.exit === 'code 0' ? null : `it ended with ${server.exit}`,

@@ -10,7 +10,7 @@ import { projectRoot, scratchDirectory } from '../lib/builds.mjs';
 import { fourLetterWord, freePort, startServer, writeConfig } from '../lib/servers.mjs';
 import { removeOnSuccess, test } from '../lib/testing.mjs';
 import { eventually } from '../lib/waiting.mjs';
-import { Connection, Fields, OpCode } from '../lib/wire.mjs';
+import { Connection, OpCode } from '../lib/wire.mjs';
 
 const STARTED = /"threads":2,"msg":"I\/O threads started"/;
 const UNAVAILABLE = /I\/O threads are unavailable/;
@@ -19,8 +19,6 @@ const root = scratchDirectory('threads');
 removeOnSuccess(root);
 
 const times = (count, make) => Array.from({ length: count }, (_, i) => make(i));
-const create = (zk, path, data = '') => zk.write({ kind: 'create', path, data, flags: 0 });
-const read = (zk, path) => zk.call(OpCode.getData, new Fields().text(path).flag(false).done());
 
 /** Whether the kernel still holds bytes of a connection to this port, in either direction. */
 function hasUnreadInput(port) {
@@ -54,7 +52,7 @@ for (const fault of ['exit', 'throw', 'hang']) {
     const { server, home, open, logs } = await start(t, { fault });
     await logs(STARTED);
     const clients = await Promise.all(times(4, () => open()));
-    await create(clients[0], '/kept');
+    await clients[0].create('/kept');
     const pinging = setInterval(() => clients.map((zk) => zk.ping()), 100);
     t.after(() => clearInterval(pinging));
     server.kill('SIGUSR2');
@@ -78,19 +76,19 @@ test('a stalled main thread answers nothing, and afterwards keeps the sessions t
   await assert.rejects(Connection.open(port, null, 0, 40_000, 500));
   assert.equal(zk.heardMs, heardMs);
   rmSync(stallFile);
-  assert.equal((await create(zk, '/after')).err, 0);
+  assert.equal((await zk.create('/after')).err, 0);
 });
 
 test('a shutdown answers the requests that it has accepted, however large the replies', async (t) => {
   const { server, stallFile, open } = await start(t, { fault: 'stall' });
   const clients = await Promise.all(times(8, () => open()));
-  await create(clients[0], '/large', MEGABYTE);
+  await clients[0].create('/large', { data: MEGABYTE });
   // After the stall, the server finds the requests and the signal in the same turn.
   server.kill('SIGUSR2');
   await eventually('the stall', () => existsSync(stallFile));
   const replies = clients.map((zk, i) => {
     zk.socket.cork();
-    const both = Promise.all([create(zk, `/${i}`), read(zk, '/large')]);
+    const both = Promise.all([zk.create(`/${i}`), zk.read(OpCode.getData, '/large')]);
     zk.socket.uncork();
     return both;
   });
@@ -104,15 +102,15 @@ test('a shutdown answers the requests that it has accepted, however large the re
 test('clients that do not read are paused, delay no other, and later get every reply', async (t) => {
   const { server, port, open } = await start(t);
   const admin = await open();
-  await create(admin, '/a', 'x'.repeat(20_000));
+  await admin.create('/a', { data: 'x'.repeat(20_000) });
   const slow = await Promise.all(times(4, () => open()));
   const replies = slow.flatMap((zk) => {
     zk.socket.pause();
-    return times(2000, () => read(zk, '/a'));
+    return times(2000, () => zk.read(OpCode.getData, '/a'));
   });
   const isPaused = async () => (await fourLetterWord(port, 'cons')).match(/\[4\]/g)?.length === 4;
   await eventually('paused connections', isPaused);
-  assert.equal((await create(admin, '/b')).err, 0);
+  assert.equal((await admin.create('/b')).err, 0);
   const answered = /zk_packets_sent\t(\d+)/.exec(await fourLetterWord(port, 'mntr'));
   assert.ok(Number(answered[1]) < replies.length / 2, answered[0]);
   for (const zk of slow) zk.socket.resume();
@@ -134,7 +132,7 @@ test('answers a word after the client has ended its output, and leaks no descrip
 test('without koffi, warns and serves without threads', async (t) => {
   const { open, logs } = await start(t, { fault: 'no-koffi' });
   await logs(/koffi cannot be loaded.*I\/O threads are unavailable/);
-  assert.equal((await create(await open(), '/a')).err, 0);
+  assert.equal((await (await open()).create('/a')).err, 0);
 });
 
 test('if a thread cannot start, warns and serves without threads', async (t) => {
@@ -144,7 +142,7 @@ test('if a thread cannot start, warns and serves without threads', async (t) => 
   const { open, logs } = await start(t, { binary: join(copy, 'quoll.cjs') });
   await logs(/io-thread\.cjs/);
   await logs(UNAVAILABLE);
-  assert.equal((await create(await open(), '/a')).err, 0);
+  assert.equal((await (await open()).create('/a')).err, 0);
 });
 
 const embeddings = {
@@ -159,7 +157,7 @@ for (const [name, load] of Object.entries(embeddings)) {
     const server = await (await load()).startServer(keys, { log });
     await server.serving();
     const zk = await Connection.open(server.port);
-    assert.equal((await create(zk, '/a', MEGABYTE)).err, 0);
+    assert.equal((await zk.create('/a', { data: MEGABYTE })).err, 0);
     await server.close();
     await zk.closed;
     assert.ok(messages.includes('I/O threads started'), messages.join('\n'));

@@ -79,7 +79,7 @@ export class Ledger {
 }
 
 async function create(connection, path, data) {
-  const reply = await connection.write({ kind: 'create', path, data, flags: Flag.persistent });
+  const reply = await connection.create(path, { data });
   if (reply.err !== 0) throw new Error(`create ${path}: code ${reply.err}`);
 }
 

@@ -44,7 +44,7 @@ export class Worker {
   async start(connection) {
     this.connection = connection;
     this.session = { sessionId: connection.sessionId, password: connection.password };
-    await connection.write({ kind: 'create', path: this.root, data: '', flags: Flag.persistent });
+    await connection.create(this.root);
     this.#acked = new Model(this.root, connection.sessionId);
     this.#settle();
     await this.#run({ kind: 'create', path: this.#counter, data: '', flags: Flag.persistent });

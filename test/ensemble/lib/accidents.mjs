@@ -3,7 +3,7 @@ import { cpSync, rmSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { runQuoll } from '../../lib/commands.mjs';
 import { eventually, waitFor, within } from '../../lib/waiting.mjs';
-import { Connection, Flag } from '../../lib/wire.mjs';
+import { Connection } from '../../lib/wire.mjs';
 import { dialOne } from './dial.mjs';
 
 /** Several election timeouts: long enough for a quorum to form, if there is one. */
@@ -26,7 +26,7 @@ export function snapshot(member) {
 async function tryCreate(port, path) {
   const connection = await Connection.open(port, null, 0, 4000, answerMs).catch(() => null);
   if (connection === null) return false;
-  const write = connection.write({ kind: 'create', path, data: '', flags: Flag.persistent });
+  const write = connection.create(path);
   const reply = await within('a reply', write, answerMs).catch(() => null);
   connection.drop();
   // NodeExists: an earlier attempt was decided, and its reply was lost.

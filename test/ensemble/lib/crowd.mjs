@@ -5,7 +5,6 @@ import { Random } from '../../durability/lib/random.mjs';
 import { verifyShared } from '../../durability/lib/shared.mjs';
 import { sequenceRoot, sharedRoot } from '../../durability/lib/worker.mjs';
 import { eventually, waitUnderLoad } from '../../lib/waiting.mjs';
-import { Flag } from '../../lib/wire.mjs';
 import { dialOne } from './dial.mjs';
 import { Loader } from './loader.mjs';
 import { Observer } from './observer.mjs';
@@ -89,7 +88,7 @@ export class Crowd {
   async #makeParents(id) {
     const setup = await dialOne(this.#ensemble, id);
     for (const path of ['/load', sharedRoot, sequenceRoot, '/probes']) {
-      await setup.write({ kind: 'create', path, data: '', flags: Flag.persistent });
+      await setup.create(path);
     }
     await setup.closeSession();
   }

@@ -25,7 +25,7 @@ export class Probe extends Client {
     if (!isFirst) return;
     const data = '';
     const { path } = this;
-    const reply = await this.connection.write({ kind: 'create', path, data, flags: 0 });
+    const reply = await this.connection.create(path, { data });
     if (reply.err !== 0) throw new Error(`create ${path}: code ${reply.err}`);
     this.note(reply.zxid);
   }
@@ -70,7 +70,7 @@ export class Probe extends Client {
 
   async #writeOne(connection) {
     const data = `${this.#version + 1}`;
-    const reply = await connection.write({ kind: 'set', path: this.path, data, version: -1 });
+    const reply = await connection.set(this.path, data);
     if (reply.err !== 0) throw new Error(`set: code ${reply.err}`);
     const version = Number(reply.body.readInt32BE(32));
     if (version !== this.#version + 1) {

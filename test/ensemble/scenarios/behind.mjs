@@ -62,7 +62,7 @@ function segmentsOf(ensemble, id) {
 async function writeUntil(isEnough, port) {
   const connection = await Connection.open(port);
   const path = '/bulk';
-  await connection.write({ kind: 'create', path, data: '', flags: 0 });
+  await connection.create(path);
   const write = { kind: 'set', path, data: 'bulk '.repeat(bulkBytes / 5), version: -1 };
   for (let count = 0; count < writesMin || !isEnough(); count += 1) {
     if (count === writesMax) throw new Error(`no log is cut after ${count} writes of 500 kB`);

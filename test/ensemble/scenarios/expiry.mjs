@@ -11,7 +11,7 @@ const expiryMsMax = 2.5 * timeoutMs + 4000;
 
 async function openWithEphemeral(port, path) {
   const connection = await Connection.open(port, null, 0, timeoutMs);
-  const reply = await connection.write({ kind: 'create', path, data: '', flags: Flag.ephemeral });
+  const reply = await connection.create(path, { flags: Flag.ephemeral });
   if (reply.err !== 0) throw new Error(`create ${path}: code ${reply.err}`);
   return connection;
 }

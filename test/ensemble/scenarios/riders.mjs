@@ -60,7 +60,7 @@ export async function run(context) {
   try {
     await ensemble.startAll();
     const setup = await Connection.open(ensemble.port(1));
-    await setup.write({ kind: 'create', path: '/riders', data: '', flags: 0 });
+    await setup.create('/riders');
     await setup.closeSession();
     for (const kind of kinds) {
       riders.push(new Rider(kind, ensemble.directory, ensemble.connectString));

@@ -1,7 +1,7 @@
 // What keeps the server busy: each actor loops until it is told to stop, at a pace of its own, and
 // keeps the size of what it leaves in the server stationary.
 import { pauseMs } from '../../lib/waiting.mjs';
-import { Client, Code, WatchMode } from './client.mjs';
+import { Connection, Fields, OpCode } from '../../lib/wire.mjs';
 
 export const root = '/soak';
 const nodesMax = 300;
@@ -9,6 +9,10 @@ const watchesPerRound = 40;
 /** A watcher keeps watches until its connection is cut, so a long connection looks like a leak. */
 const roundsPerConnection = 4;
 const churnTimeoutMs = 1000;
+const Code = { ok: 0, noNode: -101, noWatcher: -121 };
+const READS = { data: OpCode.getData, exists: OpCode.exists, children: OpCode.getChildren2 };
+const ANY_WATCH = 3;
+const partialFrame = new Fields().int(100_000).int(7).raw(Buffer.alloc(500)).done();
 
 /** Counts what the actors did, and keeps errors that nobody expects. */
 export class Tally {
@@ -72,6 +76,15 @@ class Actor {
     await this.#round?.catch(() => {});
   }
 
+  async connect(timeoutMs, session = null) {
+    const client = await Connection.open(this.port, session, 0, timeoutMs);
+    if (client.timeoutMs <= 0) throw new Error('the session has expired');
+    client.onEvent = () => {
+      this.tally.notifications += 1;
+    };
+    return client;
+  }
+
   async open() {}
 
   async end() {}
@@ -90,9 +103,9 @@ export class Writer extends Actor {
 
   async open() {
     this.path = `${root}/data-${this.random.between(0, 1e9)}`;
-    this.client = await Client.open(this.port, 30_000);
+    this.client = await this.connect(30_000);
     this.timer = setInterval(() => this.client.ping(), 5000);
-    this.tally.note('create', await this.client.create(this.path, Buffer.alloc(0)));
+    this.tally.note('create', await this.client.create(this.path));
     // Full from the beginning: what grows later is a leak, not the tree.
     while (this.#nodes.length < nodesMax) this.tally.note('create', await this.#create());
   }
@@ -101,7 +114,7 @@ export class Writer extends Actor {
     this.#number += 1;
     const path = `${this.path}/${'n'.repeat(this.random.between(1, 60))}-${this.#number}`;
     this.#nodes.push(path);
-    return this.client.create(path, this.#data());
+    return this.client.create(path, { data: this.#data() });
   }
 
   #data() {
@@ -143,10 +156,13 @@ export class Writer extends Actor {
         return this.#create();
       case 'set':
         return this.client.set(this.#any(), this.#data());
-      case 'both':
-        return this.client.setBoth(this.#any(), this.#any(), this.#data());
+      case 'both': {
+        const paths = [this.#any(), this.#any()];
+        const set = { kind: 'set', data: this.#data(), version: -1 };
+        return this.client.write({ kind: 'multi', parts: paths.map((path) => ({ ...set, path })) });
+      }
       case 'read':
-        return this.client.getData(this.#any());
+        return this.client.read(READS.data, this.#any());
       default: {
         const index = this.random.between(0, this.#nodes.length - 1);
         return this.client.delete(this.#nodes.splice(index, 1)[0]);
@@ -163,7 +179,7 @@ export class Writer extends Actor {
     for (const node of this.#nodes) this.tally.note('delete', await this.client.delete(node));
     this.tally.note('delete', await this.client.delete(this.path));
     clearInterval(this.timer);
-    await this.client.close();
+    await this.client.closeSession();
   }
 }
 
@@ -183,15 +199,17 @@ export class Visitor extends Actor {
   }
 
   async #visit() {
-    const client = await Client.open(this.port, churnTimeoutMs);
+    const client = await this.connect(churnTimeoutMs);
     const path = `${root}/visitors/v${client.sessionId}-`;
     const ephemeral = this.random.pick([1, 3]);
     const data = Buffer.alloc(this.random.between(0, 200));
-    this.tally.note('ephemeral', await client.create(path, data, ephemeral));
-    this.tally.note('watch', await client.children(`${root}/visitors`, true));
+    this.tally.note('ephemeral', await client.create(path, { data, flags: ephemeral }));
+    this.tally.note(
+      'watch',
+      await client.read(READS.children, `${root}/visitors`, { watch: true }),
+    );
     this.tally.watchesSet += 1;
     await this.#leave(client);
-    this.tally.notifications += client.notifications;
   }
 
   async #leave(client) {
@@ -199,16 +217,16 @@ export class Visitor extends Actor {
     const how = this.random.weighted({ close: 50, expire: 25, cutInFrame: 5, move: 20 });
     if (how === 'close') {
       sessions.closed += 1;
-      await client.close();
+      await client.closeSession();
       return;
     }
     this.tally.cuts += 1;
-    if (how === 'cutInFrame') client.cutInFrame();
-    else client.cut();
+    if (how === 'cutInFrame') client.socket.write(partialFrame, () => client.drop());
+    else client.drop();
     sessions[how === 'move' ? 'moved' : 'expiring'] += 1;
     if (how !== 'move') return;
-    const again = await Client.open(this.port, churnTimeoutMs, client);
-    await again.close();
+    const again = await this.connect(churnTimeoutMs, client);
+    await again.closeSession();
   }
 }
 
@@ -220,29 +238,29 @@ export class Watcher extends Actor {
 
   async open() {
     this.path = `${root}/watched-${this.random.between(0, 1e9)}`;
-    this.client = await Client.open(this.port, 10_000);
-    this.tally.note('create', await this.client.create(this.path, Buffer.alloc(0)));
+    this.client = await this.connect(10_000);
+    this.tally.note('create', await this.client.create(this.path));
   }
 
   async round() {
     const { client, tally, path } = this;
     const own = Array.from({ length: watchesPerRound }, () => `${path}/n${this.#next()}`);
     const half = own.slice(0, watchesPerRound / 2);
-    await Promise.all(half.map((node) => client.create(node, Buffer.alloc(10))));
+    await Promise.all(half.map((node) => client.create(node, { data: Buffer.alloc(10) })));
     for (const node of own) await this.#watch(node);
     tally.watchesSet += own.length;
     const removed = own.filter(() => this.random.chance(0.3));
     for (const node of removed) {
-      tally.note('remove', await client.removeWatches(node), Code.noWatcher);
+      const request = new Fields().text(node).int(ANY_WATCH).done();
+      tally.note('remove', await client.call(OpCode.removeWatches, request), Code.noWatcher);
     }
     await Promise.all(half.map((node) => client.set(node, Buffer.alloc(20))));
     await Promise.all(half.map((node) => client.delete(node)));
     this.#rounds += 1;
     if (this.#rounds % roundsPerConnection !== 0) return;
-    tally.notifications += client.notifications;
     tally.cuts += 1;
-    client.cut();
-    this.client = await Client.open(this.port, 10_000);
+    client.drop();
+    this.client = await this.connect(10_000);
   }
 
   #next() {
@@ -253,18 +271,16 @@ export class Watcher extends Actor {
   async #watch(node) {
     const { client, tally } = this;
     const kind = this.random.pick(['data', 'exists', 'children', 'persistent', 'recursive']);
-    if (kind === 'data') tally.note(kind, await client.getData(node, true), Code.noNode);
-    else if (kind === 'exists') tally.note(kind, await client.exists(node, true), Code.noNode);
-    else if (kind === 'children') tally.note(kind, await client.children(node, true), Code.noNode);
-    else tally.note(kind, await client.addWatch(node, WatchMode[kind]));
+    if (kind in READS)
+      tally.note(kind, await client.read(READS[kind], node, { watch: true }), Code.noNode);
+    else tally.note(kind, await client.addWatch(node, { recursive: kind === 'recursive' }));
   }
 
   async end() {
-    this.tally.notifications += this.client.notifications;
-    await this.client.close();
-    const last = await Client.open(this.port, 10_000);
+    await this.client.closeSession();
+    const last = await this.connect(10_000);
     await deleteBelow(last, this.path);
-    await last.close();
+    await last.closeSession();
   }
 }
 
@@ -274,16 +290,20 @@ export class Glutton extends Actor {
 
   async open() {
     this.path = `${root}/large`;
-    const client = await Client.open(this.port, churnTimeoutMs);
-    await client.create(this.path, Buffer.alloc(400_000), 0);
-    await client.close();
+    const client = await this.connect(churnTimeoutMs);
+    await client.create(this.path, { data: Buffer.alloc(400_000) });
+    await client.closeSession();
   }
 
   async round() {
-    const client = await Client.open(this.port, churnTimeoutMs);
+    const client = await this.connect(churnTimeoutMs);
     this.tally.cuts += 1;
     this.tally.sessions.expiring += 1;
-    await client.cutUnread(this.path, this.random.between(1, 60));
+    client.socket.pause();
+    for (let left = this.random.between(1, 60); left > 0; left -= 1)
+      client.read(READS.data, this.path).catch(() => {});
+    await pauseMs(200);
+    client.drop();
   }
 }
 
@@ -299,7 +319,7 @@ export async function whilePaused(actors, task) {
 
 /** Deletes a node and all below it. */
 export async function deleteBelow(client, path) {
-  const { names } = await client.children(path);
+  const names = (await client.getChildren(path))?.names ?? [];
   for (const name of names) await deleteBelow(client, `${path}/${name}`);
   const { err } = await client.delete(path);
   if (err !== Code.ok && err !== Code.noNode) throw new Error(`delete ${path}: code ${err}`);
