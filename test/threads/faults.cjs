@@ -22,7 +22,7 @@ process.on('SIGUSR2', () => {
 });
 
 if (fault === 'no-koffi') {
-  const load = Module._load;
-  Module._load = (name, ...rest) =>
-    load(name.includes('@koromix/') ? 'not-installed' : name, ...rest);
+  const resolve = Module._resolveFilename;
+  Module._resolveFilename = (name, ...rest) =>
+    resolve(name.includes('@koromix/') ? 'not-installed' : name, ...rest);
 }
