@@ -11,6 +11,9 @@ export class DecodeError extends Error {
   override readonly name = 'DecodeError';
 }
 
+/** A file is truncated. */
+export class EndOfFileError extends DecodeError {}
+
 /**
  * Reads big-endian primitives in place. It never reads past `end`, never allocates for a length
  * before that length has been checked against what is there, and is reused from message to message.

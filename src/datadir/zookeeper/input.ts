@@ -1,5 +1,5 @@
 import { viewOf } from '../../base/bytes.ts';
-import { DecodeError, Reader } from '../../base/reader.ts';
+import { DecodeError, EndOfFileError, Reader } from '../../base/reader.ts';
 import type { DiskFile } from '../../io/disk.ts';
 import { adler32 } from './adler32.ts';
 import { RECORD_BYTES_MAX, RECORD_LIMIT_TEXT } from './format.ts';
@@ -7,10 +7,6 @@ import { RECORD_BYTES_MAX, RECORD_LIMIT_TEXT } from './format.ts';
 /** Reads start small, because most polls of a live log find little. */
 const BLOCK_BYTES_MIN = 16_384;
 const BLOCK_BYTES_MAX = 1_048_576;
-
-/** zlib uses the same words. */
-
-export class EndOfFileError extends DecodeError {}
 
 /** Fills the start of `target` and returns the number of bytes; 0 at the end. */
 export type ByteSource = (target: Uint8Array) => Promise<number>;

@@ -171,12 +171,14 @@ describe('reading a stopped ZooKeeper', () => {
     expect((await read({ ...history.files(), ...cut })).verifiedZxid).toBe(history.zxid);
   });
 
-  it.each(['snapshot.100000009', 'snapshot.200000000'])(
+  it.each(['snapshot.100000009', 'snapshot.200000000', 'snapshot.200000000.gz'])(
     'ignores %s if the server stopped while a new leader sent it',
     async (name) => {
       const files = {
         ...history.files({ upTo: 0x1_0000_0004 }),
-        [name]: history.snapshot().subarray(0, 200),
+        [name]: name.endsWith('.gz')
+          ? gzipSync(history.snapshot()).subarray(0, 100)
+          : history.snapshot().subarray(0, 200),
       };
       await expect(read(files)).rejects.toThrow(name);
       expect(await read({ ...files, acceptedEpoch: Buffer.from('2') })).toMatchObject({

@@ -1,5 +1,6 @@
 import { assert } from '../../base/assert.ts';
 import type { ProcessMemory } from '../../base/memory-budget.ts';
+import { EndOfFileError } from '../../base/reader.ts';
 import { type Disk, type DiskFile, isDiskError } from '../../io/disk.ts';
 import type { Gunzip } from '../../io/gunzip.ts';
 import type { Secrets } from '../../io/secrets.ts';
@@ -20,7 +21,7 @@ import {
 } from './directory.ts';
 import { corruption, EPOCH_MAX, epochOf, isCorruption } from './format.ts';
 import { HeapLimit } from './heap.ts';
-import { EndOfFileError, fileSource } from './input.ts';
+import { fileSource } from './input.ts';
 import type { LogEnd } from './log-append-detector.ts';
 import { LogCursor, type LogVisitor } from './log-cursor.ts';
 import { TransactionReplayer } from './replay.ts';

@@ -1,6 +1,6 @@
 import { pipeline } from 'node:stream';
 import { createGunzip } from 'node:zlib';
-import { DecodeError } from '../../base/reader.ts';
+import { DecodeError, EndOfFileError } from '../../base/reader.ts';
 
 const CHUNK_BYTES = 262_144;
 
@@ -12,6 +12,7 @@ export async function* nodeGunzip(
     yield* pipeline(compressed, createGunzip({ chunkSize: CHUNK_BYTES }), () => {});
   } catch (error) {
     const { code, message } = error as NodeJS.ErrnoException;
-    throw code?.startsWith('Z_') ? new DecodeError(`invalid gzip stream: ${message}`) : error;
+    const Failure = code === 'Z_BUF_ERROR' ? EndOfFileError : DecodeError;
+    throw code?.startsWith('Z_') ? new Failure(`invalid gzip stream: ${message}`) : error;
   }
 }
