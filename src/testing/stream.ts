@@ -19,6 +19,8 @@ export class PausableStream implements Stream, StreamHandler {
   private isOver = false;
   private isHeld = false;
   private isPaused = false;
+  /** False for the copies of a partition: their drain could be taken for that of a later write. */
+  private owesDrain = false;
 
   constructor(
     socket: Stream,
@@ -39,7 +41,7 @@ export class PausableStream implements Stream, StreamHandler {
       return;
     }
     // The bytes are valid only during this call.
-    const copy = bytes.slice();
+    const copy = new Uint8Array(bytes);
     this.isHeld = true;
     this.socket.pause();
     this.arrive(() => {
@@ -50,6 +52,8 @@ export class PausableStream implements Stream, StreamHandler {
   }
 
   onDrain(): void {
+    if (!this.owesDrain) return;
+    this.owesDrain = false;
     this.arrive(() => this.handler.onDrain());
   }
 
@@ -58,8 +62,12 @@ export class PausableStream implements Stream, StreamHandler {
   }
 
   write(bytes: Uint8Array): boolean {
-    if (this.way.isFree) return this.socket.write(bytes);
-    const copy = bytes.slice();
+    if (this.way.isFree) {
+      const isSent = this.socket.write(bytes);
+      if (!isSent) this.owesDrain = true;
+      return isSent;
+    }
+    const copy = new Uint8Array(bytes);
     this.way.run(() => void this.socket.write(copy));
     return true;
   }
