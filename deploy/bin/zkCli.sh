@@ -7,7 +7,7 @@ set +o posix
 
 # zkServer.sh and zkCli.sh both contain this function, so that a copy of either works.
 load_environment() {
-  local file
+  local file home
   ZOOBINDIR=$(cd "$(dirname "$0")" >/dev/null && pwd)
   ZOOKEEPER_PREFIX=$ZOOBINDIR/..
   # A health check does not inherit the entry point's choice of Bitnami's directory.
@@ -17,12 +17,14 @@ load_environment() {
     [[ -d $ZOOCFGDIR || ! -f $ZOOKEEPER_PREFIX/etc/zookeeper/zoo.cfg ]] || ZOOCFGDIR=$ZOOKEEPER_PREFIX/etc/zookeeper
     [[ -d $ZOOCFGDIR ]] || ZOOCFGDIR=/etc/zookeeper/conf
   fi
+  home=$(dirname "$(readlink -f "$0")")/../..
+  [[ -x $home/runtime/bin/node ]] || home=/usr/lib/quoll
   # These files often assign JVMFLAGS without exporting it. Debian's package uses "environment".
   set -a
   for file in environment zookeeper-env.sh java.env; do
     [[ -f $ZOOCFGDIR/$file ]] || continue
     # The deb and the rpm let the server write to this directory, which must not make it root.
-    if [[ $EUID == 0 && -O $0 && -d $ZOOKEEPER_PREFIX/runtime && $ZOOCFGDIR -ef $ZOOKEEPER_PREFIX/conf && ! -O $ZOOCFGDIR ]]; then
+    if [[ $EUID == 0 && -O $0 && $ZOOCFGDIR -ef $home/conf && ! -O $ZOOCFGDIR ]]; then
       echo "Refusing to run $ZOOCFGDIR/$file as root, because another user owns its directory. Run this command as that user." >&2
       exit 1
     fi

@@ -76,6 +76,8 @@ const steps = {
       const script = `${cwd}/q/bin/${name}`;
       chownSync(script, 0, 0);
       await assert.rejects(outputOf(script, ['version'], { cwd, env }), { stderr: /java\.env/ });
+      const options = { cwd, env: { ...env, ZOOCFGDIR: `${cwd}/conf` } };
+      await assert.rejects(outputOf(`links/${name}`, ['version'], options), { stderr: /as root/ });
     }
     await shell('test ! -e sourced; q/bin/zkServer.sh version; rm sourced conf/java.env');
   },
