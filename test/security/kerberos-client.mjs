@@ -50,8 +50,9 @@ async function startKerberized(kind) {
 /** A client whose connection `cut` closes. */
 async function connectThroughProxy(t, port, sasl) {
   const proxy = await TcpProxy.start({ target: port });
-  const zk = await connect(`localhost:${proxy.port}`, { sasl, sessionTimeoutMs: 40_000 });
-  t.after(() => zk.close().finally(() => proxy.close()));
+  let zk;
+  t.after(() => Promise.resolve(zk?.close()).finally(() => proxy.close()));
+  zk = await connect(`localhost:${proxy.port}`, { sasl, sessionTimeoutMs: 40_000 });
   const cut = () => {
     proxy.cut();
     proxy.acceptedCount = 0;
