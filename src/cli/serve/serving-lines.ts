@@ -37,8 +37,9 @@ function tlsCommand({ clientTls }: ServerConfig, settings: Settings, target: str
   const needed = [...settings.all()].filter(({ name }) => CONNECTION_KEYS.test(name));
   if (source.kind === 'file' && needed.every((one) => one.source.kind === 'file'))
     return `quoll shell --config ${shellWord(resolve(source.path))}`;
-  const certificate = clientTls?.clientAuth === 'need' ? ' --tls-cert CLIENT.pem' : '';
-  return `quoll shell --server ${target} --tls-ca CA.pem${certificate}`;
+  return clientTls?.clientAuth === 'need'
+    ? `quoll shell --server ${target} --tls-ca CA.pem --tls-cert CLIENT.pem`
+    : `quoll shell --server ${target} --tls-ca CA.pem`;
 }
 
 function consoleLine(config: ServerConfig, url: string | null | undefined): string {
