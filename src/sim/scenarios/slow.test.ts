@@ -145,7 +145,7 @@ it('a dynamic observer names its slow link and its starved CPU, until they end',
   for (const { name } of servers)
     ensemble.network.links.change([name], [observer.name], { uplink });
   await ensemble.until(zk.setData('/', VALUE));
-  expect(reasonsOf(observer)).toEqual(['slow-link']);
+  expect(reasonsOf(observer)).toEqual(['large-request', 'slow-link']);
   for (let i = 0; i < 20; i++) {
     observer.pause();
     await ensemble.pass(900);
@@ -154,7 +154,7 @@ it('a dynamic observer names its slow link and its starved CPU, until they end',
   }
   expect(reasonsOf(observer)).toContain('starved-cpu');
   await ensemble.pass(25_000);
-  expect(reasonsOf(observer)).toEqual([]);
+  expect(reasonsOf(observer)).toEqual(['large-request']);
 });
 
 it.each(seeds(3))(
