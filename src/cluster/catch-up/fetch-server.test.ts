@@ -65,6 +65,8 @@ class Bench {
       logBytes: () => 0,
       bytesAppended: 0,
       newestSnapshotBytes: 10,
+      newestSnapshotSlot: snapshotSlot,
+      stateBytes: 10,
       isOld: (slot) => slot <= this.firstRecentSlot,
       isHeldFor: () => false,
       holdLog: () => () => {},

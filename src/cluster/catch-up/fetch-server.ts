@@ -50,9 +50,12 @@ export interface FetchSource extends HoldSource {
   /** True if this volume was last used with none of a peer's addresses; null: it has named none. */
   isForeignTo?(addresses: readonly string[] | null): boolean;
   readonly newestSnapshotBytes: number;
+  readonly newestSnapshotSlot: number;
+  /** A new snapshot would have about this size. */
+  readonly stateBytes: number;
   /** The handle stays readable if the snapshot is purged. */
   openNewestSnapshot(): Promise<SnapshotHandle | null>;
-  /** Requests a new snapshot, when neither the log nor the last snapshot can serve a peer. */
+  /** Requests a new snapshot, when neither the log nor the last snapshot serves a peer well. */
   writeSnapshot(): void;
   /** A snapshot transfer begins. */
   onSnapshot?(): void;
@@ -163,6 +166,7 @@ class FetchRequestHandler implements FrameHandler {
 
   private async serve(fromSlot: number, isForeign: boolean): Promise<void> {
     const { source } = this;
+    if (this.hello.isUrgent === true && !isForeign) this.prepareSnapshot(fromSlot);
     let slot = fromSlot;
     // Only the start is estimated, so that the receiver sees its exact pace.
     this.backlogBytesMin = source.logBytes(slot, source.decidedSlot);
@@ -198,6 +202,14 @@ class FetchRequestHandler implements FrameHandler {
     this.frames.begin(FrameType.fetchEnd);
     this.frames.end();
     this.frames.finish();
+  }
+
+  /** A receiver that gives up a slow log would still need all of it after an old snapshot. */
+  private prepareSnapshot(fromSlot: number): void {
+    const { source } = this;
+    const firstSlot = Math.max(fromSlot, source.newestSnapshotSlot + 1);
+    const savedBytes = source.logBytes(firstSlot, source.decidedSlot);
+    if (savedBytes > costOf(source.stateBytes)) source.writeSnapshot();
   }
 
   /**

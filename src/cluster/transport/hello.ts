@@ -86,6 +86,8 @@ export interface Hello {
   readonly readsBacklog?: boolean;
   /** A fetch takes the log however old it is, and no snapshot. Needs `process`. Not up to 0.7.0. */
   readonly wantsHistory?: boolean;
+  /** With `wantsHistory`: writes wait for the caller, so it may soon ask for a snapshot. */
+  readonly isUrgent?: boolean;
 }
 
 /** A received hello. */
@@ -97,7 +99,8 @@ export interface Greeting extends Hello {
 /**
  * `magic:i32 version:i32 purpose:u8 clusterId:16 serverId:i32 identity:16 toServerId:i32
  * line:ustring level:i32 [serverLines:buffer [process:16 [offersReturnPath:bool
- * [prefersSnapshot:bool [offersPackedReports:bool [readsBacklog:bool [wantsHistory:bool]]]]]]]`
+ * [prefersSnapshot:bool [offersPackedReports:bool [readsBacklog:bool [wantsHistory:bool
+ * [isUrgent:bool]]]]]]]]`
  */
 export function encodeHello(writer: Writer, hello: Hello, level: number = LEVEL_SUPPORTED): void {
   writer.i32(MAGIC);
@@ -119,6 +122,7 @@ export function encodeHello(writer: Writer, hello: Hello, level: number = LEVEL_
     hello.offersPackedReports,
     hello.readsBacklog,
     hello.wantsHistory,
+    hello.isUrgent,
   ];
   for (const flag of flags.slice(0, flags.lastIndexOf(true) + 1)) writer.bool(flag === true);
 }
@@ -146,6 +150,7 @@ export function decodeHello(reader: Reader): Greeting {
     offersPackedReports: reader.remaining > 0 && reader.bool(),
     readsBacklog: reader.remaining > 0 && reader.bool(),
     wantsHistory: reader.remaining > 0 && reader.bool(),
+    isUrgent: reader.remaining > 0 && reader.bool(),
   };
 }
 

@@ -40,6 +40,12 @@ export function fetchSource(
     get newestSnapshotBytes() {
       return storage.snapshots.list().at(-1)?.bytes ?? 0;
     },
+    get newestSnapshotSlot() {
+      return storage.snapshots.newestSlot;
+    },
+    get stateBytes() {
+      return replica.state.bytesUsed;
+    },
     openNewestSnapshot: () => storage.snapshots.openNewest({ isPinned: false }),
     writeSnapshot,
     onSnapshot: () => void replica.stats.snapshotsSent++,

@@ -3,6 +3,7 @@ import { CatchUpTestbed } from './catch-up.test-helper.ts';
 
 const GIVES_UP = 'history given up for a snapshot';
 const KEEPS_ALL = ['quoll.purge=false'];
+const RARE_SNAPSHOTS = [...KEEPS_ALL, 'snapSizeLimitInKb=65536'];
 /** 4 MB, which a server without history would replace with the snapshot of a small tree. */
 const MISSED_WRITES = 200;
 
@@ -46,6 +47,21 @@ describe('a restarted server that keeps history', () => {
     scene.narrow(away, 100_000);
     scene.followers.find((one) => one !== away)?.kill();
     expect(await scene.catchUp(away)).toBeLessThan(6);
+  });
+
+  it("does not keep a quorum waiting for the log after the sender's last snapshot", async () => {
+    const { scene, away } = await missing(2 * MISSED_WRITES, RARE_SNAPSHOTS);
+    scene.narrow(away, 300_000);
+    scene.followers.find((one) => one !== away)?.kill();
+    expect(await scene.catchUp(away)).toBeLessThan(6);
+  });
+
+  it('causes no snapshot while the others have a quorum', async () => {
+    const { scene, away } = await missing(2 * MISSED_WRITES, RARE_SNAPSHOTS);
+    scene.narrow(away, 300_000);
+    await scene.catchUp(away);
+    const slots = scene.cluster.servers.map((one) => scene.storageOf(one).snapshots.newestSlot);
+    expect(slots).toEqual([0, 0, 0]);
   });
 
   it.each(['powerOff', 'pause'] as const)(
