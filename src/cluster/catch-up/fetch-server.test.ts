@@ -79,6 +79,7 @@ class Bench {
         return { slot: snapshotSlot, hash: HASH, zxid: 1, bytes: 10, read, isIntact, close };
       },
       writeSnapshot: () => void this.written++,
+      suggestSnapshot: () => {},
       anchorUpTo: () => this.anchor,
       notes: { ballots: this.ballots, openingUpTo: () => null },
     };

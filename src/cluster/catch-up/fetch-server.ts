@@ -55,8 +55,10 @@ export interface FetchSource extends HoldSource {
   readonly stateBytes: number;
   /** The handle stays readable if the snapshot is purged. */
   openNewestSnapshot(): Promise<SnapshotHandle | null>;
-  /** Requests a new snapshot, when neither the log nor the last snapshot serves a peer well. */
+  /** Requests a new snapshot, when neither the log nor the last snapshot can serve a peer. */
   writeSnapshot(): void;
+  /** Requests a new snapshot that would only save time. */
+  suggestSnapshot(): void;
   /** A snapshot transfer begins. */
   onSnapshot?(): void;
 }
@@ -207,9 +209,11 @@ class FetchRequestHandler implements FrameHandler {
   /** A receiver that gives up a slow log would still need all of it after an old snapshot. */
   private prepareSnapshot(fromSlot: number): void {
     const { source } = this;
+    // `sendsSnapshotInstead` would not use it.
+    if (source.logBytes(fromSlot, source.decidedSlot) < source.historyBytes) return;
     const firstSlot = Math.max(fromSlot, source.newestSnapshotSlot + 1);
     const savedBytes = source.logBytes(firstSlot, source.decidedSlot);
-    if (savedBytes > costOf(source.stateBytes)) source.writeSnapshot();
+    if (savedBytes > costOf(source.stateBytes)) source.suggestSnapshot();
   }
 
   /**

@@ -114,7 +114,8 @@ export class Fetcher {
     const wantsHistory = mayChoose && this.whyNotLog === null && options.keepsHistory?.() === true;
     const allowsSnapshot = mayChoose && !wantsHistory && !this.hasSnapshotFailed;
     const prefersSnapshot = allowsSnapshot && options.prefersSnapshot?.() === true;
-    const isUrgent = wantsHistory && options.isUrgent?.() === true;
+    const isUrgent =
+      wantsHistory && options.isUrgent?.() === true && options.prefersSnapshot?.() === true;
     const hello = { ...options.hello, prefersSnapshot, readsBacklog: true, wantsHistory, isUrgent };
     this.beganAtMs = options.io.nowMs();
     this.pace.beginTransfer();

@@ -18,6 +18,7 @@ import { createContext, loadOf } from '../context.ts';
 import { ChangeFileBudget } from '../disk/change-file-budget.ts';
 import { handleCorruption } from '../disk/corruption.ts';
 import { DeletedFileMonitor } from '../disk/deleted-file-monitor.ts';
+import { requestOptionalSnapshot } from '../disk/optional-snapshot.ts';
 import { DiskFaultPolicy } from '../disk/policy.ts';
 import { startSnapshotRetry } from '../disk/snapshot-retry.ts';
 import { ReplicaStore } from '../disk/store.ts';
@@ -427,6 +428,11 @@ export class ReplicaInstance {
       historyBytes: config.historyBytes,
       writeSnapshot: () => {
         if (storage.snapshots.newestSlot < this.replica.state.slot) this.repairWithSnapshot();
+      },
+      suggestSnapshot: () => {
+        const { replica, snapshotter } = this;
+        const writeSnapshot = (): void => this.requestSnapshot();
+        void requestOptionalSnapshot({ state: replica.state, storage, snapshotter, writeSnapshot });
       },
     });
   }

@@ -12,7 +12,7 @@ export function fetchSource(
   options: PeeringOptions & { readonly role: { readonly config: EnsembleConfig } },
   member: Pick<FetchSource, 'anchorUpTo' | 'notes' | 'isForeignTo'> = { anchorUpTo: () => null },
 ): FetchSource {
-  const { storage, writeSnapshot, io } = options;
+  const { storage, writeSnapshot, suggestSnapshot, io } = options;
   return {
     clock: io.clock,
     idleMs: options.role.config.timeouts.fetchIdleMs,
@@ -48,6 +48,7 @@ export function fetchSource(
     },
     openNewestSnapshot: () => storage.snapshots.openNewest({ isPinned: false }),
     writeSnapshot,
+    suggestSnapshot,
     onSnapshot: () => void replica.stats.snapshotsSent++,
     anchorUpTo: (slot) => member.anchorUpTo(slot),
     notes: member.notes,

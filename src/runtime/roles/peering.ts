@@ -32,6 +32,8 @@ export interface PeeringOptions {
   readonly historyBytes: number;
   /** Writes a snapshot, because a peer needs a newer one. */
   readonly writeSnapshot: () => void;
+  /** Writes a snapshot that would save a peer time, if the disk allows it. */
+  readonly suggestSnapshot: () => void;
 }
 
 /**

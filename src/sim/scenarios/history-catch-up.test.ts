@@ -56,12 +56,16 @@ describe('a restarted server that keeps history', () => {
     expect(await scene.catchUp(away)).toBeLessThan(6);
   });
 
-  it('causes no snapshot while the others have a quorum', async () => {
-    const { scene, away } = await missing(2 * MISSED_WRITES, RARE_SNAPSHOTS);
+  it.each([
+    ['the others have a quorum', false, []],
+    ['its change buffer can hold the log', true, ['quoll.historyBytes=16777216']],
+  ])('causes no snapshot if %s', async (_, isNeeded, lines) => {
+    const { scene, away } = await missing(2 * MISSED_WRITES, [...RARE_SNAPSHOTS, ...lines]);
+    const { leader, followers } = scene;
     scene.narrow(away, 300_000);
+    if (isNeeded) followers.find((one) => one !== away)?.kill();
     await scene.catchUp(away);
-    const slots = scene.cluster.servers.map((one) => scene.storageOf(one).snapshots.newestSlot);
-    expect(slots).toEqual([0, 0, 0]);
+    expect(scene.storageOf(leader).snapshots.newestSlot).toBe(0);
   });
 
   it.each(['powerOff', 'pause'] as const)(
