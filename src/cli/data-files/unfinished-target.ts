@@ -31,20 +31,23 @@ export async function reportingUnfinished<T>(
   const created = missingDirectories(dirname(path));
   const isMarked = (): boolean => existsSync(path) || existsSync(`${path}.tmp`);
   const hadResult = !isMarked() && hasSnapshots(dirname(path));
-  const report = (): void => {
+  const report = (isRunning: boolean): void => {
     const otherwise = marker === QUOLL_MARKER ? `${startEmptyAdvice(into)}. ` : '';
     const text = `${into} is unfinished, and no server will start on it. ${otherwise}To finish it, run ${rerun}`;
     if (isMarked()) printWarning(terminal, printable(text));
     else if (!hadResult && hasSnapshots(dirname(path))) {
       const doubt = `${into} is completely written, but may be marked as unfinished after a power failure`;
       printWarning(terminal, printable(doubt));
+    } else if (!hadResult && isRunning && existsSync(dirname(path))) {
+      // The thread pool can still create the marker before the process ends.
+      printWarning(terminal, printable(`${into} may be unfinished. To finish it, run ${rerun}`));
     }
   };
   try {
-    return await withCleanup(report, fill);
+    return await withCleanup(() => report(true), fill);
   } catch (error) {
     // The marker of a locked target belongs to a command that is still running.
-    if (!isLockedAt(error, dirname(path))) report();
+    if (!isLockedAt(error, dirname(path))) report(false);
     for (const directory of created) removeIfEmpty(directory);
     throw error;
   }

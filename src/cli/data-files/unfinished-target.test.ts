@@ -1,0 +1,20 @@
+import { mkdirSync } from 'node:fs';
+import { expect, onTestFinished, test, vi } from 'vitest';
+import { newDirectory } from '../../test-kit/running-server.test-helper.ts';
+import { Kept } from '../terminal.test-helper.ts';
+import { reportingUnfinished } from './unfinished-target.ts';
+
+test.each([
+  ['just before the marker appears', true, /may be unfinished\. To finish it, run "again"/],
+  ['before anything is written', false, /^$/],
+])('reports a signal %s', async (_, hasBegun, expected) => {
+  const into = newDirectory();
+  const kept = new Kept();
+  const kill = vi.spyOn(process, 'kill').mockReturnValue(true);
+  onTestFinished(() => kill.mockRestore());
+  await reportingUnfinished({ into, rerun: '"again"' }, kept.terminal, async () => {
+    if (hasBegun) mkdirSync(`${into}/quoll`);
+    process.listeners('SIGTERM').at(-1)?.('SIGTERM');
+  });
+  expect(kept.err).toMatch(expected);
+});
