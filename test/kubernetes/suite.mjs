@@ -25,6 +25,8 @@ const LONG = [
   'shrinking',
   'ports',
 ];
+/** These change the whole cluster, so they run after the others. */
+const LAST = ['admittedIds'];
 
 const options = parseArgs({
   options: {
@@ -47,10 +49,15 @@ async function play(name, report) {
   }
 }
 
+function register(name) {
+  testWithReport(name, { timeout: 1_800_000 }, (report) => play(name, report));
+}
+
 removeOnSuccess(scratch);
-describe('on a control plane', { concurrency: Number(options.jobs) }, () => {
+describe('on a control plane', () => {
   before(() => startControlPlane());
-  for (const name of names) {
-    testWithReport(name, { timeout: 1_800_000 }, (report) => play(name, report));
-  }
+  describe('side by side', { concurrency: Number(options.jobs) }, () => {
+    for (const name of names) if (!LAST.includes(name)) register(name);
+  });
+  for (const name of names) if (LAST.includes(name)) register(name);
 });

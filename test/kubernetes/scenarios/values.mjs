@@ -22,10 +22,19 @@ export async function refusals(site) {
 
 /** On OpenShift, a release keeps the ids with which its pods were admitted. */
 export async function admittedIds(site) {
-  const flags = ['--dry-run=server', '--api-versions=security.openshift.io/v1'];
-  const render = () => site.helm('template', chart, '--set=image.repository=quoll', ...flags);
+  // With a server, Helm ignores --api-versions.
+  const group = 'security.openshift.io';
+  const names = { kind: 'SecurityContextConstraints', plural: 'securitycontextconstraints' };
+  const schema = { openAPIV3Schema: { type: 'object' } };
+  const versions = [{ name: 'v1', served: true, storage: true, schema }];
+  const type = { apiVersion: 'apiextensions.k8s.io/v1', kind: 'CustomResourceDefinition' };
+  const spec = { group, names, versions, scope: 'Cluster' };
+  await site.apply({ ...type, spec }, `${names.plural}.${group}`);
+  await until('the API exists', async () => (await site.kubectl('api-versions')).includes(group));
+  const flags = ['--dry-run=server', '--set=image.repository=quoll'];
+  const render = () => site.helm('template', chart, ...flags);
   assert.doesNotMatch(await render(), /"(runAsUser|fsGroup)"/);
-  await site.install();
+  await site.install({ keepIdsOnOpenShift: true });
   await until('the pod exists', () => site.get('pods/quoll-0'));
   assert.match(await render(), /"fsGroup":1000,.*"runAsUser":1000/);
 }
