@@ -8,6 +8,10 @@ export const drills = {
     const [first, , third] = await site.form();
     await third.run(`echo 2 > ${DATA}/myid`);
     await third.restart();
+    assert.match(await third.refusal(), /belongs to server 3, but myid is 2.*write 3 to myid/);
+    // Without this key, the server first waits for the address of server 2.
+    await third.run(`sed -i /^quorumListenOnAllIPs/d ${CONFIG}`);
+    third.start();
     await site.expectAlert('QuollNotServing');
     await site.expectFinding(first, 'other-member', /myid/);
     await third.run(`echo 3 > ${DATA}/myid`);
