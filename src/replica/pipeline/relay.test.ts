@@ -81,6 +81,16 @@ describe('the relay', () => {
     expect([one.told, two.told]).toEqual([['confirmed 5'], ['confirmed 9']]);
   });
 
+  it('forgets the unsent sessions when the last reporting observer leaves', () => {
+    const { relay, ears } = relayWith(300, 301, 302);
+    const [one, two, idle] = ears as [Ears, Ears, Ears];
+    relay.report(one, one.relayEpoch, { number: 5, touches: [touch(1)], acceptsWithheld: true });
+    relay.remove(one);
+    relay.report(two, two.relayEpoch, { number: 9, touches: [touch(2)], acceptsWithheld: true });
+    relay.remove(idle);
+    expect(relay.takeReport(40)).toEqual([touch(2)]);
+  });
+
   it('confirms only the confirmed report, because the leader may have ignored others', () => {
     const { relay, ears } = relayWith(300);
     const [one] = ears as [Ears];

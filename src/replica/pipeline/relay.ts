@@ -80,6 +80,7 @@ export class ObserverRelay {
     this.observers.delete(observer.origin);
     this.chunks.forget(observer.origin);
     this.gathering.delete(observer);
+    if (this.gathering.size === 0) this.touches = new PairMap();
     this.awaitingResets.delete(observer);
     for (const report of this.reports.values()) report.delete(observer);
   }
