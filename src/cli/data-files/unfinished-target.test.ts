@@ -5,15 +5,17 @@ import { Kept } from '../terminal.test-helper.ts';
 import { reportingUnfinished } from './unfinished-target.ts';
 
 test.each([
-  ['just before the marker appears', true, /may be unfinished\. To finish it, run "again"/],
-  ['before anything is written', false, /^$/],
-])('reports a signal %s', async (_, hasBegun, expected) => {
+  ['just before the marker appears', '', 'quoll', /may be unfinished\. To finish it, run "again"/],
+  ['before anything is written', '', '', /^$/],
+  ['before a target with data is refused', 'quoll/log', '', /^$/],
+])('reports a signal %s', async (_, existing, created, expected) => {
   const into = newDirectory();
+  mkdirSync(`${into}/${existing}`, { recursive: true });
   const kept = new Kept();
   const kill = vi.spyOn(process, 'kill').mockReturnValue(true);
   onTestFinished(() => kill.mockRestore());
   await reportingUnfinished({ into, rerun: '"again"' }, kept.terminal, async () => {
-    if (hasBegun) mkdirSync(`${into}/quoll`);
+    mkdirSync(`${into}/${created}`, { recursive: true });
     process.listeners('SIGTERM').at(-1)?.('SIGTERM');
   });
   expect(kept.err).toMatch(expected);

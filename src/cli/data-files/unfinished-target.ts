@@ -31,6 +31,7 @@ export async function reportingUnfinished<T>(
   const created = missingDirectories(dirname(path));
   const isMarked = (): boolean => existsSync(path) || existsSync(`${path}.tmp`);
   const hadResult = !isMarked() && hasSnapshots(dirname(path));
+  const wasEmpty = namesBelow(dirname(path)).length === 0;
   const report = (isRunning: boolean): void => {
     const otherwise = marker === QUOLL_MARKER ? `${startEmptyAdvice(into)}. ` : '';
     const text = `${into} is unfinished, and no server will start on it. ${otherwise}To finish it, run ${rerun}`;
@@ -38,7 +39,7 @@ export async function reportingUnfinished<T>(
     else if (!hadResult && hasSnapshots(dirname(path))) {
       const doubt = `${into} is completely written, but may be marked as unfinished after a power failure`;
       printWarning(terminal, printable(doubt));
-    } else if (!hadResult && isRunning && existsSync(dirname(path))) {
+    } else if (wasEmpty && isRunning && existsSync(dirname(path))) {
       // The thread pool can still create the marker before the process ends.
       printWarning(terminal, printable(`${into} may be unfinished. To finish it, run ${rerun}`));
     }
@@ -60,11 +61,14 @@ function isLockedAt(error: unknown, directory: string): boolean {
 
 /** In Quoll's layout or in ZooKeeper's. */
 function hasSnapshots(directory: string): boolean {
+  return namesBelow(directory).some((name) => /\.qsnap$|^snapshot\./.test(name));
+}
+
+function namesBelow(directory: string): string[] {
   try {
-    const names = readdirSync(directory, { recursive: true, encoding: 'utf8' });
-    return names.some((name) => /\.qsnap$|^snapshot\./.test(name));
+    return readdirSync(directory, { recursive: true, encoding: 'utf8' });
   } catch {
-    return false;
+    return [];
   }
 }
 
