@@ -61,11 +61,11 @@ describe('a restarted server that keeps history', () => {
     ['its change buffer can hold the log', true, ['quoll.historyBytes=16777216']],
   ])('causes no snapshot if %s', async (_, isNeeded, lines) => {
     const { scene, away } = await missing(2 * MISSED_WRITES, [...RARE_SNAPSHOTS, ...lines]);
-    const { leader, followers } = scene;
     scene.narrow(away, 300_000);
-    if (isNeeded) followers.find((one) => one !== away)?.kill();
+    if (isNeeded) scene.followers.find((one) => one !== away)?.kill();
     await scene.catchUp(away);
-    expect(scene.storageOf(leader).snapshots.newestSlot).toBe(0);
+    for (const one of scene.cluster.servers.filter(({ process }) => process !== null))
+      expect(scene.storageOf(one).snapshots.newestSlot).toBe(0);
   });
 
   it.each(['powerOff', 'pause'] as const)(
