@@ -104,7 +104,8 @@ async function standalone(name, settings) {
 /** Both sources have a snapshot of the tree, and then as many transactions in the log. */
 async function restore() {
   const dataDir = `${root}/restore/data`;
-  const filling = await standalone('restore', {});
+  // With the whole log on the disk, the archive would begin at the first write.
+  const filling = await standalone('restore', { 'quoll.undoBytes': 0 });
   await fill(filling.port, znodes);
   await quoll(['backup', `${root}/backup`, '--data-dir', dataDir, '--max-rate', '0']);
   await filling.server.stop();
