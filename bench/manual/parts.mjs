@@ -36,9 +36,9 @@ export const PARTS = {
   'without-sha': { ...run(1.5, 1, 'writes-100kb'), env: { OPENSSL_ia32cap: SHA_MASK } },
   bursts: run(2, 1, 'fanout registry sessions'),
   ensemble: run(
-    4.5,
+    5,
     3,
-    'reads-66x16 reads-66x1 reads-1x1 writes-66x16 writes-66x1 writes-1x1 notify writes-100kb',
+    'reads-66x16 reads-66x1 reads-1x1 writes-66x16 writes-66x1 writes-1x1 notify writes-10kb writes-100kb',
   ),
   failover: run(
     3.5,
@@ -75,7 +75,7 @@ export const PARTS = {
     '--subscribers 1000 --writes 40',
     '--subscribers 50 --writes 40',
   ),
-  tenants: script(1, 'tenants.mjs', '--rounds 3', '--rounds 1 --seconds 0.1'),
+  tenants: script(3, 'tenants.mjs', '--rounds 9', '--rounds 1 --seconds 0.1'),
   'take-over': script(1, 'take-over.mjs', '--znodes 1000000', '--znodes 1000'),
   subtrees: script(
     2.5,

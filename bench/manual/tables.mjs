@@ -49,6 +49,7 @@ export const TABLES = {
     'Writes, 66 × 16': 'ensemble/writes-66x16',
     'Writes, 66 × 1': 'ensemble/writes-66x1',
     'Write latency at a follower, 1 × 1': 'ensemble/writes-1x1',
+    'Writes of 10 kB, 15 × 2': 'ensemble/writes-10kb',
     'Writes of 100 kB, 15 × 2': 'ensemble/writes-100kb',
     'Time to notify 1,000 watchers of one znode': 'ensemble/notify',
     'Pause in writes, leader killed': 'failover/leader-killed',
