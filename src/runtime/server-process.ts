@@ -7,6 +7,7 @@ import { errorOf } from '../base/error-of.ts';
 import { KeyFile } from '../cluster/transport/key-file.ts';
 import { hasSecretFiles } from '../config/secret-files.ts';
 import type { ServerConfig } from '../config/server-config.ts';
+import { sleep } from '../io/clock.ts';
 import { startTask } from '../io/scheduler.ts';
 import type { Expiring } from '../replica/leadership.ts';
 import { SaslService } from '../security/sasl/service.ts';
@@ -24,6 +25,8 @@ import type { RoleRunner } from './role-runner.ts';
 import { startRole } from './startup/act.ts';
 import { RESTARTING, type StartOver, type StartOverRequest } from './startup/start-over.ts';
 
+const SERVING_POLL_MS = 10;
+
 export interface RunningServer {
   readonly address: string;
   readonly port: number;
@@ -35,7 +38,7 @@ export interface RunningServer {
   close(): Promise<void>;
   /** Reloads the files that may change while the server runs: keys, certificates and passwords. */
   reload(): Promise<void>;
-  /** Resolves once the server can answer. In an ensemble, that takes a leader. */
+  /** Resolves once the server can answer. In an ensemble, that takes a leader and its log. */
   serving(): Promise<void>;
   /** Ends a session as if it had timed out. */
   expireSession(high: number, low: number): Expiring;
@@ -141,8 +144,10 @@ export class ServerProcess implements RunningServer {
   }
 
   async serving(): Promise<void> {
-    await this.starting;
-    await this.runner?.instance?.serving();
+    // Each check looks the instance up, because a peer's snapshot replaces it.
+    const isInSync = (): boolean =>
+      this.status.phase === 'running' && this.runner?.instance?.isInSync === true;
+    while (!this.ending.signal.aborted && !isInSync()) await sleep(this.io.clock, SERVING_POLL_MS);
   }
 
   async reload(): Promise<void> {

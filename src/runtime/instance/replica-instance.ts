@@ -238,7 +238,8 @@ export class ReplicaInstance {
       onFailure: (error) => this.fail(error),
     });
     // A standalone server leads as soon as its first fsync completes.
-    if (!role.isReplicated) await this.serving();
+    while (!role.isReplicated && !this.ended && !this.isInSync)
+      await sleep(io.clock, SERVING_POLL_MS);
     if (this.ended) return;
     this.clientPort.start();
     const accept = this.clientPort.accept.bind(this.clientPort);
@@ -289,12 +290,10 @@ export class ReplicaInstance {
     );
   }
 
-  /** Resolves once there is a leader that this server can reach. */
-  async serving(): Promise<void> {
-    const { clock } = this.options.io;
-    while (!this.ended && (!this.replica.hasLeader || this.availability.isolation !== null)) {
-      await sleep(clock, SERVING_POLL_MS);
-    }
+  /** True while this server reaches a leader and has its log. */
+  get isInSync(): boolean {
+    if (this.ended || !this.replica.hasLeader) return false;
+    return this.availability.isolation === null && this.availability.facts.hasLeadersLog;
   }
 
   expireSession(high: number, low: number): Expiring {

@@ -285,6 +285,20 @@ describe('process status', () => {
     expect(scene.statuses).toHaveLength(3);
   });
 
+  it.each(['catching-up', 'installing-snapshot'])(
+    'is serving when serving() resolves after %s',
+    async (reason) => {
+      const scene = await LaggingServerTestbed.behind();
+      const { status, running } = scene.victim;
+      scene.network.links.change(['s1', 's2'], [VICTIM], { bytesPerMs: 100 });
+      await scene.until(() => status?.service().reasons[0]?.code === reason);
+      const answers: unknown[] = [];
+      void running?.serving().then(() => answers.push(status?.serving()));
+      await scene.until(() => answers.length > 0);
+      expect(answers).toEqual([true]);
+    },
+  );
+
   it('continues the totals of the latency histograms after a snapshot install', async () => {
     const scene = await LaggingServerTestbed.behind();
     const status = scene.statuses.find(({ conf }) => conf.serverId === 3) as ProcessStatus;
