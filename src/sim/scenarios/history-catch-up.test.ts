@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { simulatedConfig } from '../config.ts';
 import { CatchUpTestbed } from './catch-up.test-helper.ts';
 
 const GIVES_UP = 'history given up for a snapshot';
@@ -57,10 +58,12 @@ describe('a restarted server that keeps history', () => {
   });
 
   it.each([
-    ['the others have a quorum', false, []],
-    ['its change buffer can hold the log', true, ['quoll.historyBytes=16777216']],
-  ])('causes no snapshot if %s', async (_, isNeeded, lines) => {
+    ['the others have a quorum', false, [], []],
+    ['its change buffer can hold the log', true, ['quoll.historyBytes=16777216'], []],
+    ['it may have to archive the log', true, [], ['quoll.archive.url=file:///archive']],
+  ])('causes no snapshot if %s', async (_, isNeeded, lines, archiveLines) => {
     const { scene, away } = await missing(2 * MISSED_WRITES, [...RARE_SNAPSHOTS, ...lines]);
+    away.config = { ...away.config, archive: simulatedConfig(archiveLines, away.id).archive };
     scene.narrow(away, 300_000);
     if (isNeeded) scene.followers.find((one) => one !== away)?.kill();
     await scene.catchUp(away);
