@@ -54,7 +54,9 @@ function begun(server: RunningServer): void {
   const { address, port, securePort = null, httpUrl = null } = server;
   tell({ kind: 'listening', address, port, securePort, httpUrl });
   if (stopped.signal.aborted) heed('close');
-  void server.serving().then(() => tell({ kind: 'serving' }));
+  void server.serving().then((isServing) => {
+    if (isServing) tell({ kind: 'serving' });
+  });
   void server.done.then((error) => end(error));
 }
 

@@ -141,7 +141,7 @@ export class EmbeddedServer {
     return `${host.includes(':') ? `[${host}]` : host}:${this.port}`;
   }
 
-  /** Resolves once the server serves clients. A member of an ensemble first needs a leader. */
+  /** Resolves once the server serves clients. An ensemble member first catches up with a leader. */
   serving(): Promise<void> {
     return this.ready;
   }

@@ -38,8 +38,8 @@ export interface RunningServer {
   close(): Promise<void>;
   /** Reloads the files that may change while the server runs: keys, certificates and passwords. */
   reload(): Promise<void>;
-  /** Resolves once the server can answer. In an ensemble, that takes a leader and its log. */
-  serving(): Promise<void>;
+  /** True once the server can answer, which takes a leader and its log. False if it ends first. */
+  serving(): Promise<boolean>;
   /** Ends a session as if it had timed out. */
   expireSession(high: number, low: number): Expiring;
   readonly startOver: StartOver;
@@ -143,11 +143,17 @@ export class ServerProcess implements RunningServer {
     }
   }
 
-  async serving(): Promise<void> {
+  serving(): Promise<boolean> {
+    // The clock of a simulated server stops when the server ends.
+    return Promise.race([this.untilInSync(), this.done.then(() => false)]);
+  }
+
+  private async untilInSync(): Promise<boolean> {
     // Each check looks the instance up, because a peer's snapshot replaces it.
     const isInSync = (): boolean =>
       this.status.phase === 'running' && this.runner?.instance?.isInSync === true;
     while (!this.ending.signal.aborted && !isInSync()) await sleep(this.io.clock, SERVING_POLL_MS);
+    return isInSync();
   }
 
   async reload(): Promise<void> {

@@ -13,6 +13,7 @@ class Stage extends Kept {
   closes = 0;
   reloads = 0;
   started = 0;
+  willServe = true;
   exitCode: number | null = null;
   readonly logged: string[] = [];
   signal: (name: string) => void = () => {};
@@ -73,7 +74,7 @@ class Stage extends Kept {
     return {
       address: '127.0.0.1',
       port: 4321,
-      serving: async () => {},
+      serving: async () => this.willServe,
       expireSession: () => 'notLeading' as const,
       done: new Promise((resolve) => {
         this.settle = resolve;
@@ -106,6 +107,15 @@ function settled(): Promise<void> {
 }
 
 describe('serving', () => {
+  it('prints no address if the server ends before it serves', async () => {
+    const stage = new Stage();
+    stage.willServe = false;
+    const code = serve(load(), stage.host);
+    await settled();
+    stage.signal('SIGTERM');
+    expect([await code, stage.out]).toEqual([0, '']);
+  });
+
   it('reads files again when it is told to, and goes on', async () => {
     const stage = new Stage();
     const code = serve(load('gossip.keyFile=/keys'), stage.host);

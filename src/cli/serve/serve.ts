@@ -82,7 +82,8 @@ async function run(
   void logger.open(LOG_DURING_START_MS);
   const server = await host.startServer(config, logger, shutdown.stopped);
   shutdown.serverStarted(server);
-  void server.serving().then(() => {
+  void server.serving().then((isServing) => {
+    if (!isServing) return;
     host.terminal.out(servingLines(config, settings, server, host.terminal.outColours));
   });
   void logger.open(LOG_AFTER_START_MS);

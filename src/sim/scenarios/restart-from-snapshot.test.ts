@@ -299,6 +299,14 @@ describe('process status', () => {
     },
   );
 
+  it('does not report a server as serving that stops while it catches up', async () => {
+    const scene = await LaggingServerTestbed.behind();
+    const { status, running } = scene.victim;
+    await scene.until(() => status?.phase === 'installing-snapshot');
+    const [isServing] = await scene.settle(Promise.all([running?.serving(), running?.close()]));
+    expect(isServing).toBe(false);
+  });
+
   it('continues the totals of the latency histograms after a snapshot install', async () => {
     const scene = await LaggingServerTestbed.behind();
     const status = scene.statuses.find(({ conf }) => conf.serverId === 3) as ProcessStatus;
