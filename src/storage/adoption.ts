@@ -9,12 +9,7 @@ import type { StorageParts } from './parts.ts';
 import { encodeHeader, headerOffset, RECORD_HEADER_BYTES } from './record.ts';
 import type { DiskSpaceReserve } from './reserve.ts';
 import { SegmentScan } from './scan.ts';
-import {
-  checkSegmentHeader,
-  encodeSegmentHeader,
-  SEGMENT_HEADER_BYTES,
-  TAGGED_SEGMENT_VERSION,
-} from './segment.ts';
+import { checkSegmentHeader, encodeSegmentHeader, SEGMENT_HEADER_BYTES } from './segment.ts';
 import type { PendingAdoption } from './superblock.ts';
 import type { Adoption, LogEntry } from './types.ts';
 
@@ -42,9 +37,8 @@ export async function stageEntries(
 ): Promise<void> {
   const { disk, checksums, directory, clusterId } = place;
   const isTagged = adoption.entries.some(({ kind }) => kind === TAGGED_KIND);
-  const version = isTagged ? TAGGED_SEGMENT_VERSION : undefined;
   await createAtomically(disk, directory, hex16(staged) + EXTENSION, async (file) => {
-    let buffers: Uint8Array[] = [encodeSegmentHeader(checksums, staged, clusterId, version)];
+    let buffers: Uint8Array[] = [encodeSegmentHeader(checksums, staged, clusterId, isTagged)];
     let from = 0;
     let end = SEGMENT_HEADER_BYTES;
     let previous = previousHash;

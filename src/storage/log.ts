@@ -23,21 +23,20 @@ import {
 import { encodeHeader, headerOffset, RECORD_HEADER_BYTES } from './record.ts';
 import {
   emptySegment,
-  encodeSegmentHeader,
   forgetRecords,
   noteRecord,
   SEGMENT_HEADER_BYTES,
   type Segment,
-  TAGGED_SEGMENT_VERSION,
 } from './segment.ts';
 import { findSegment } from './segments.ts';
 import type { LogStart } from './superblock.ts';
+import { tagSegments } from './tagged-segments.ts';
 import type { LogEntry } from './types.ts';
 
 export type AppendDone = (error: Error | null) => void;
 export type LogWriterOptions = Omit<
   PreallocatorOptions,
-  'isNew' | 'bytesAppended' | 'writeBytes' | 'onReady' | 'onSkipped' | 'onFailure'
+  'isNew' | 'bytesAppended' | 'writeBytes' | 'isTagged' | 'onReady' | 'onSkipped' | 'onFailure'
 >;
 
 const AVERAGED_WRITES = 16;
@@ -67,8 +66,6 @@ export class LogWriter {
   private readonly reader: LogReader;
   private current: Segment;
   private file: DiskFile;
-  /** The file whose header this writer has last given `TAGGED_SEGMENT_VERSION`. */
-  private taggedFile: DiskFile | null = null;
   private failure: Error | null = null;
   /** The last entry that has been written. */
   private last: Anchor;
@@ -119,6 +116,7 @@ export class LogWriter {
       isNew: content.tail.slot === 0,
       bytesAppended: () => this.bytesAppended,
       writeBytes: () => this.writeBytes,
+      isTagged: () => this.openSegments.some(({ segment }) => segment.isTagged),
       onReady: () => this.resume(),
       onSkipped: (segment: Segment) => this.segments.push(segment),
       onFailure: (error: Error) => this.onSupplyFailure(error),
@@ -203,7 +201,15 @@ export class LogWriter {
   }
 
   private writeBuffers(): void {
-    this.file.write(this.buffers, this.writeAt, this.onWritten);
+    if (this.current.isTagged || !this.entries.some(isTagged)) {
+      this.file.write(this.buffers, this.writeAt, this.onWritten);
+      return;
+    }
+    // The empty segments too, so that no later append waits for a second fsync.
+    tagSegments(this.options, this.openSegments).then(
+      () => this.writeBuffers(),
+      (error: Error) => this.onWritten(error, 0),
+    );
   }
 
   /** Prepares a write of as many entries as fit in the segment. Returns false if none fits. */
@@ -218,10 +224,6 @@ export class LogWriter {
       const offset = headerOffset(end);
       const entryEnd = offset + RECORD_HEADER_BYTES + entry.body.length;
       if (entryEnd > current.bytes) break;
-      if (entry.kind === TAGGED_KIND && this.file !== this.taggedFile) {
-        this.gatherSegmentHeader();
-        return true;
-      }
       if (offset > end) this.buffers.push(ZEROS.subarray(0, offset - end));
       this.buffers.push(this.header(index, offset, start), entry.body);
       end = entryEnd;
@@ -230,20 +232,6 @@ export class LogWriter {
     this.writeAt = start;
     this.bytesLeft = end - start;
     return index > this.durable;
-  }
-
-  /**
-   * Prepares a write that only raises the segment's version. Versions that cannot hash a tagged
-   * record then refuse the file. Their `check --accept-loss` would otherwise truncate it.
-   */
-  private gatherSegmentHeader(): void {
-    const { checksums, clusterId } = this.options;
-    const { sequence } = this.current;
-    this.buffers = [encodeSegmentHeader(checksums, sequence, clusterId, TAGGED_SEGMENT_VERSION)];
-    this.upTo = this.durable;
-    this.writeAt = 0;
-    this.bytesLeft = SEGMENT_HEADER_BYTES;
-    this.taggedFile = this.file;
   }
 
   private header(index: number, offset: number, writeOffset: number): Uint8Array {
@@ -525,6 +513,10 @@ export class LogWriter {
     await this.leaving;
     await this.file.close();
   }
+}
+
+function isTagged({ kind }: LogEntry): boolean {
+  return kind === TAGGED_KIND;
 }
 
 export function appendAll(

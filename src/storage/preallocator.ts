@@ -30,6 +30,8 @@ export interface PreallocatorOptions {
   readonly bytesAppended: () => number;
   /** The typical size of the log's recent writes. */
   readonly writeBytes: () => number;
+  /** Whether new segments get the format for tagged records. */
+  readonly isTagged: () => boolean;
   readonly onReady: () => void;
   /** A segment was skipped, and stays empty. */
   readonly onSkipped: (segment: Segment) => void;
@@ -239,6 +241,7 @@ export class SegmentPreallocator {
       bytes,
       options.clusterId,
       (file) => this.fill(file, bytes),
+      options.isTagged(),
     );
     this.nextSequence++;
     const file = await openForAppends(options.disk, segment, options.forceSync);

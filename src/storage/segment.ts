@@ -30,6 +30,8 @@ export interface Segment {
   readonly path: string;
   /** The size of the file. */
   readonly bytes: number;
+  /** The file's header has `TAGGED_SEGMENT_VERSION`. */
+  isTagged: boolean;
   /** Slot of the first record; 0 while there is none. */
   firstSlot: number;
   /** The offset after the last record. */
@@ -43,7 +45,8 @@ const MARK_EVERY_BYTES = 262_144;
 
 export function emptySegment(directory: string, sequence: number, bytes: number): Segment {
   const path = `${directory}/${hex16(sequence)}${SEGMENT_EXTENSION}`;
-  return { sequence, path, bytes, firstSlot: 0, end: SEGMENT_HEADER_BYTES, marks: [] };
+  const end = SEGMENT_HEADER_BYTES;
+  return { sequence, path, bytes, isTagged: false, firstSlot: 0, end, marks: [] };
 }
 
 export function noteRecord(segment: Segment, slot: number, offset: number, end: number): void {
@@ -77,16 +80,21 @@ export function encodeSegmentHeader(
   checksums: Checksums,
   sequence: number,
   clusterId: Uint8Array,
-  version: number = VERSION,
+  isTagged = false,
 ): Uint8Array {
   const bytes = new Uint8Array(SEGMENT_HEADER_BYTES);
   const view = viewOf(bytes);
   view.setUint32(4, MAGIC);
-  view.setUint32(8, version);
+  view.setUint32(8, isTagged ? TAGGED_SEGMENT_VERSION : VERSION);
   setU64(view, 12, sequence);
   bytes.set(clusterId, 20);
   view.setUint32(0, checksums.crc32(bytes, 4, SEGMENT_HEADER_BYTES, 0));
   return bytes;
+}
+
+/** `header` must have passed `checkSegmentHeader`. */
+export function isTaggedHeader(header: Uint8Array): boolean {
+  return viewOf(header).getUint32(8) === TAGGED_SEGMENT_VERSION;
 }
 
 /**
@@ -137,10 +145,13 @@ export async function createSegment(
   clusterId: Uint8Array,
   fillRest: (file: DiskFile) => Promise<void> = (file) =>
     writeZeros(file, SEGMENT_HEADER_BYTES, bytes),
+  isTagged = false,
 ): Promise<Segment> {
   await createAtomically(disk, directory, hex16(sequence) + SEGMENT_EXTENSION, async (file) => {
-    await writeAll(file, [encodeSegmentHeader(checksums, sequence, clusterId)], 0);
+    await writeAll(file, [encodeSegmentHeader(checksums, sequence, clusterId, isTagged)], 0);
     await fillRest(file);
   });
-  return emptySegment(directory, sequence, bytes);
+  const segment = emptySegment(directory, sequence, bytes);
+  segment.isTagged = isTagged;
+  return segment;
 }

@@ -2,6 +2,7 @@ import { expect, it } from 'vitest';
 import { viewOf } from '../base/bytes.ts';
 import { TAGGED_KIND } from '../base/tagged-kind.ts';
 import { SimDisk } from '../io/memory/disk.ts';
+import { appendAll } from './log.ts';
 import { TAGGED_SEGMENT_VERSION } from './segment.ts';
 import {
   adopt,
@@ -11,7 +12,9 @@ import {
   random,
   recover,
   runUntilCrash,
+  settle,
 } from './storage.test-helper.ts';
+import type { Storage } from './storage.ts';
 
 const TAGGED_BODY = new Uint8Array(1_500).fill(7);
 
@@ -41,4 +44,50 @@ it('after a crash at any point, tagged records are only in files of format 2', a
     expect(unmarkedFiles(rebooted)).toEqual([]);
     return hasCrashed;
   });
+});
+
+function appendTagged({ log }: Storage): Promise<void> {
+  return appendAll(log, entriesBehind(log.tail, [TAGGED_BODY], TAGGED_KIND), 0);
+}
+
+it('later tagged appends take one write each, also in a new segment and after a restart', async () => {
+  const disk = new SimDisk();
+  let { storage } = await recover(disk);
+  await settle();
+  await appendTagged(storage);
+  for (let start = 0; start < 2; start++) {
+    let writes = 0;
+    disk.fault = (operation, path) => {
+      if (operation === 'write' && path.endsWith('.qlog')) writes++;
+      return null;
+    };
+    for (let i = 0; i < 30; i++) await appendTagged(storage);
+    expect(writes).toBe(30);
+    await storage.close();
+    ({ storage } = await recover(disk));
+  }
+  expect(storage.log.segments.length).toBeGreaterThan(10);
+  expect(unmarkedFiles(disk)).toEqual([]);
+});
+
+it('a log without a tagged record keeps format 1, so that a rollback can open it', async () => {
+  const disk = new SimDisk();
+  const { storage } = await recover(disk);
+  for (let i = 0; i < 30; i++) await append(storage, [TAGGED_BODY]);
+  const segments = disk.paths().filter((path) => path.endsWith('.qlog'));
+  const versions = segments.map((path) => viewOf(disk.contentOf(path)).getUint32(8));
+  expect(new Set(versions)).toEqual(new Set([1]));
+});
+
+it.each([1, 2, 3])('a full disk at header write %i only delays the append', async (failing) => {
+  const disk = new SimDisk();
+  const { storage } = await recover(disk);
+  await append(storage, [new Uint8Array(3_000), new Uint8Array(1_000)]);
+  await settle();
+  let writes = 0;
+  disk.fault = (operation) => (operation === 'write' && ++writes === failing ? 'ENOSPC' : null);
+  await appendTagged(storage);
+  const rebooted = disk.reboot(random(failing));
+  expect(unmarkedFiles(rebooted)).toEqual([]);
+  expect((await recover(rebooted)).entries).toHaveLength(3);
 });
