@@ -69,6 +69,26 @@ it('a start that waits for other servers can be aborted and retried', async () =
   }
 });
 
+it('a member without a quorum logs its admin URL, and `serving` rejects when it closes', async () => {
+  const ports = await freePorts(7);
+  const line = (at: number): string =>
+    `127.0.0.1:${ports[at]}:${ports[at + 1]};127.0.0.1:${ports[at + 2]}`;
+  const configs = [1, 2].map((id) => {
+    const dataDir = newPlace(`member-${id}`);
+    writeFileSync(join(dataDir, 'myid'), `${id}`);
+    return { dataDir, 'server.1': line(0), 'server.2': line(3) };
+  });
+  const members = await Promise.all(configs.map((config) => startServer(config)));
+  await Promise.all(members.map((member) => member.serving()));
+  await Promise.all(members.map((member) => member.close()));
+  const admin = { 'admin.serverAddress': '127.0.0.1', 'admin.serverPort': `${ports[6]}` };
+  const lines: unknown[] = [];
+  const alone = await startServer({ ...configs[0], ...admin }, { log: (one) => lines.push(one) });
+  await alone.close();
+  await expect(alone.serving()).rejects.toThrow(/closed/);
+  expect(JSON.stringify(lines)).toContain(`http://127.0.0.1:${ports[6]}`);
+});
+
 it('a program passed as a string can embed a server', async () => {
   const program = `
     import { startServer } from ${JSON.stringify(pathToFileURL(join(built, 'server.js')))};

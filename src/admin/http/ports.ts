@@ -108,6 +108,7 @@ export class HttpPorts implements HttpControl {
       const options = { host: isWildcardHost(host) ? undefined : host, port, backlog: undefined };
       this.listeners.set(name, await network.listen(options, (one) => this.accept(served, one)));
       if (name === 'jmx') logger.info({ ...address }, 'JMX exporter port opened');
+      if (name === 'admin') logger.info({ url: this.url }, 'admin port opened');
     } catch (error) {
       const fields = { host, port, key: PORT_KEYS[name], reason: errorOf(error).message };
       if (!this.retries.has(name))
