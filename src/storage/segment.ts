@@ -30,7 +30,10 @@ export interface Segment {
   readonly path: string;
   /** The size of the file. */
   readonly bytes: number;
-  /** The file's header has `TAGGED_SEGMENT_VERSION`. */
+  /**
+   * This process has written `TAGGED_SEGMENT_VERSION` to the header. A header that was only read
+   * does not count: after an I/O error, the page cache may have it and the device not.
+   */
   isTagged: boolean;
   /** Slot of the first record; 0 while there is none. */
   firstSlot: number;
@@ -90,11 +93,6 @@ export function encodeSegmentHeader(
   bytes.set(clusterId, 20);
   view.setUint32(0, checksums.crc32(bytes, 4, SEGMENT_HEADER_BYTES, 0));
   return bytes;
-}
-
-/** `header` must have passed `checkSegmentHeader`. */
-export function isTaggedHeader(header: Uint8Array): boolean {
-  return viewOf(header).getUint32(8) === TAGGED_SEGMENT_VERSION;
 }
 
 /**

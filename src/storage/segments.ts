@@ -10,7 +10,6 @@ import { SegmentScan } from './scan.ts';
 import {
   checkSegmentHeader,
   emptySegment,
-  isTaggedHeader,
   SEGMENT_EXTENSION,
   SEGMENT_HEADER_BYTES,
   type Segment,
@@ -66,9 +65,7 @@ export function findSegment(place: LogPlace, sequence: number): Promise<FoundSeg
     if (header.decode(checksums, viewOf(start), start, SEGMENT_HEADER_BYTES)) {
       segment.firstSlot = header.slot;
     }
-    const bad = checkSegmentHeader(checksums, bytes, path, sequence, clusterId);
-    segment.isTagged = bad === null && isTaggedHeader(bytes);
-    return { segment, bad };
+    return { segment, bad: checkSegmentHeader(checksums, bytes, path, sequence, clusterId) };
   });
 }
 

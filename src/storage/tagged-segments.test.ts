@@ -50,24 +50,31 @@ function appendTagged({ log }: Storage): Promise<void> {
   return appendAll(log, entriesBehind(log.tail, [TAGGED_BODY], TAGGED_KIND), 0);
 }
 
-it('later tagged appends take one write each, also in a new segment and after a restart', async () => {
+it('later tagged appends take one write each, also in a new segment', async () => {
   const disk = new SimDisk();
-  let { storage } = await recover(disk);
+  const { storage } = await recover(disk);
   await settle();
   await appendTagged(storage);
-  for (let start = 0; start < 2; start++) {
-    let writes = 0;
-    disk.fault = (operation, path) => {
-      if (operation === 'write' && path.endsWith('.qlog')) writes++;
-      return null;
-    };
-    for (let i = 0; i < 30; i++) await appendTagged(storage);
-    expect(writes).toBe(30);
-    await storage.close();
-    ({ storage } = await recover(disk));
-  }
+  let writes = 0;
+  disk.fault = (operation, path) => {
+    if (operation === 'write' && path.endsWith('.qlog')) writes++;
+    return null;
+  };
+  for (let i = 0; i < 60; i++) await appendTagged(storage);
+  expect(writes).toBe(60);
   expect(storage.log.segments.length).toBeGreaterThan(10);
   expect(unmarkedFiles(disk)).toEqual([]);
+});
+
+it('a restart does not rely on a header that an I/O error left in the page cache', async () => {
+  const disk = new SimDisk();
+  const { storage } = await recover(disk);
+  await settle();
+  disk.fault = (operation) => (operation === 'write' ? 'EIO' : null);
+  await expect(appendTagged(storage)).rejects.toThrow(/EIO/);
+  const machine = disk.copy();
+  await appendTagged((await recover(machine)).storage);
+  expect(unmarkedFiles(machine.reboot(() => 0))).toEqual([]);
 });
 
 it('a log without a tagged record keeps format 1, so that a rollback can open it', async () => {
