@@ -16,9 +16,9 @@ export class OutputQueue {
   private leaving = new OutputBatch();
   /** The current part in one piece, for a stream without `writev`. */
   private joined: Writer | null = null;
-  /** The bytes of `leaving` that the kernel has accepted, and the end of the part being written. */
-  private taken = 0;
-  private given = 0;
+  /** The bytes of `leaving` that the kernel has not taken, and those of them being written. */
+  private leavingBytes = 0;
+  private partBytes = 0;
   /** `bytes` at the last flush. */
   private unreadBytes = 0;
   /** This connection's part in `unreadBytes` of the pool. */
@@ -39,7 +39,7 @@ export class OutputQueue {
 
   /** Bytes that the kernel has not taken yet. */
   get bytes(): number {
-    return this.gathering.length + this.leaving.length - this.taken;
+    return this.gathering.length + this.leavingBytes;
   }
 
   /**
@@ -53,14 +53,17 @@ export class OutputQueue {
 
   /** True if there is output and the stream would accept a write. */
   get canSend(): boolean {
-    return this.taken === this.given && this.bytes > 0;
+    return this.partBytes === 0 && this.bytes > 0;
   }
 
   /** True if the client must be disconnected to free its unread output. */
   get isTooMuch(): boolean {
-    if (this.bytes <= OUTPUT_HIGH_WATER_BYTES) return false;
+    return this.bytes > OUTPUT_HIGH_WATER_BYTES && this.exceedsLimits();
+  }
+
+  private exceedsLimits(): boolean {
     const { gathering, leaving } = this;
-    const leavingBytes = Math.max(leaving.length - this.taken - leaving.reservedBytes, 0);
+    const leavingBytes = Math.max(this.leavingBytes - leaving.reservedBytes, 0);
     const bytes = gathering.length - gathering.reservedBytes + leavingBytes;
     if (bytes <= OUTPUT_HIGH_WATER_BYTES) return false;
     // Many deferred reads may return one value that was small when they arrived.
@@ -127,43 +130,45 @@ export class OutputQueue {
     this.leaving.writer = this.joined = null;
     this.leaving.clear(this.pool);
     this.gathering.clear(this.pool);
-    this.taken = this.given = 0;
+    this.leavingBytes = this.partBytes = 0;
     this.recount();
   }
 
   private writePart(): number {
-    if (this.leaving.writer === null) {
+    if (this.leavingBytes === 0) {
       const empty = this.leaving;
       this.leaving = this.gathering;
       this.gathering = empty;
+      this.leavingBytes = this.leaving.length;
     }
-    const { leaving, taken } = this;
-    const count = Math.min(leaving.length - taken, OUTPUT_PART_BYTES);
-    this.given = taken + count;
-    const isSent =
-      leaving.sharedBytes === 0 && count === leaving.length
-        ? this.stream.write((leaving.writer as Writer).lend())
-        : this.writeViews(leaving.slice(taken, this.given));
+    const { leaving } = this;
+    const count = Math.min(this.leavingBytes, OUTPUT_PART_BYTES);
+    this.partBytes = count;
+    const writer = leaving.writer as Writer;
+    const isWhole = leaving.sharedBytes === 0 && count === writer.at;
+    const isSent = isWhole ? this.stream.write(writer.lend()) : this.writeViews();
     if (isSent) this.finishPart();
     return count;
   }
 
-  private writeViews(views: Uint8Array[]): boolean {
+  private writeViews(): boolean {
+    const taken = this.leaving.length - this.leavingBytes;
+    const views = this.leaving.slice(taken, taken + this.partBytes);
     if (views.length === 1) return this.stream.write(views[0] as Uint8Array);
     if (this.stream.writev !== undefined) return this.stream.writev(views);
     this.joined = this.pool.acquire();
-    this.joined.reserve(this.given - this.taken);
+    this.joined.reserve(this.partBytes);
     for (const view of views) this.joined.raw(view);
     return this.stream.write(this.joined.lend());
   }
 
   private finishPart(): void {
-    this.taken = this.given;
+    this.leavingBytes -= this.partBytes;
+    this.partBytes = 0;
     if (this.joined !== null) this.pool.release(this.joined);
     this.joined = null;
-    if (this.taken < this.leaving.length) return;
+    if (this.leavingBytes > 0) return;
     if (this.leaving.sharedBytes > 0) this.leaving.releaseValues();
     this.leaving.clear(this.pool);
-    this.taken = this.given = 0;
   }
 }

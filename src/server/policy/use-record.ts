@@ -121,7 +121,9 @@ export class SubtreeUseRecorder implements UseBudget {
   /** Null for an operator, whom no policy restricts, and while the record is full. */
   of(identities: Identities, address: string): ClientUseRecord | null {
     if (identities.isSuper || identities.isLocal) return null;
-    const key = JSON.stringify([address, ...membersOf(identities)]);
+    // Most clients have no name, and the first request of each connection comes here.
+    const isNamed = identities.list.some(isMember);
+    const key = isNamed ? JSON.stringify([address, ...membersOf(identities)]) : address;
     let client = this.clients.get(key);
     if (client === undefined) {
       if (this.isFull) {
@@ -255,8 +257,12 @@ export class SubtreeUseRecorder implements UseBudget {
   }
 }
 
+function isMember({ scheme }: { readonly scheme: string }): boolean {
+  return MEMBER_SCHEMES.includes(scheme);
+}
+
 function membersOf({ list }: Identities): string[] {
-  const named = list.filter(({ scheme }) => MEMBER_SCHEMES.includes(scheme));
+  const named = list.filter(isMember);
   return named.map(({ scheme, id }) => `${scheme}:${id}`).sort();
 }
 
