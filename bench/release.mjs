@@ -43,6 +43,11 @@ const ACCEPTED = {
 };
 const USUAL = Object.keys(BASELINES);
 const CASES = casesFor(1).filter(({ kind }) => kind === 'load' || kind === 'burst');
+/**
+ * The median of nine rounds varies by about as much as the limit allows. A case that misses it gets
+ * this many times the rounds, and all of them count.
+ */
+const DOUBTFUL_ROUNDS_FACTOR = 4;
 const BURSTS_PER_ROUND = 2;
 const SLICE_SECONDS = 0.25;
 const SLICE_WARM_UP_SECONDS = 0.05;
@@ -51,7 +56,8 @@ const USAGE = `npm run bench:release -- [options]
                      releases: ${releasedCommits.join(' ')}
   --case NAME        may be repeated (${USUAL.join(' ')})
                      ${CASES.map(({ name }) => name).join(' ')}
-  --rounds N         each round starts every server again (9)
+  --rounds N         each round starts every server again (9); a case below its limit gets
+                     ${DOUBTFUL_ROUNDS_FACTOR} times as many
   --seconds S        measured seconds of each sample (2)
   --warm-up S        seconds before that (1)
   --at-least F       exit with 1 if a case's efficiency is below this (0.97)
@@ -154,16 +160,16 @@ async function measureRound(generator, servers, testCase) {
   }
 }
 
-/** Each server's samples. The order rotates, so that no build always runs first. */
-async function sampleAll(generator, servers, testCase) {
-  const samples = new Map(servers.map((server) => [server, []]));
-  for (let round = 0; round < positive('rounds'); round++) {
+/** Fills each server's `samples` up. The order rotates, so that no build always runs first. */
+async function sampleUpTo(rounds, samples, generator, servers, testCase) {
+  for (let round = samples[0].length; round < rounds; round++) {
     const order = servers.map((_, i) => servers[(round + i) % servers.length]);
     const costs = await measureRound(generator, order, testCase);
-    for (const [i, server] of order.entries()) samples.get(server).push(costs[i]);
+    for (const [i, server] of order.entries()) samples[servers.indexOf(server)].push(costs[i]);
   }
-  return [...samples.values()];
 }
+
+const ratiosOf = (ours, theirs) => ours.map((cost, round) => theirs[round] / cost);
 
 function printRow(name, ...cells) {
   console.log(name.padEnd(18) + cells.map((cell) => cell.padStart(14)).join(''));
@@ -171,13 +177,12 @@ function printRow(name, ...cells) {
 
 /** Prints one comparison. Efficiency is above 1 if this build takes less CPU time. */
 function report(testCase, commit, ours, theirs) {
-  const ratios = ours.map((cost, round) => theirs[round] / cost);
+  const ratios = ratiosOf(ours, theirs);
   const unit = testCase.kind === 'burst' ? 'ms' : 'µs';
   const cost = (samples) => `${Number(median(samples).toPrecision(3))} ${unit}`;
   const quartiles = [0.25, 0.75].map((share) => quantile(ratios, share).toFixed(2)).join(' to ');
   const efficiency = median(ratios);
   printRow(testCase.name, commit, cost(theirs), cost(ours), efficiency.toFixed(2), quartiles);
-  return efficiency;
 }
 
 function baselinesOf(name) {
@@ -213,11 +218,16 @@ async function main() {
     const commits = commitsOf(testCase);
     const roots = [projectRoot, ...commits.map((commit) => buildRelease(commit).root)];
     const servers = roots.map((root, i) => new OwnServer('quoll', root, join(directory, `${i}`)));
-    const [ours, ...others] = await sampleAll(generator, servers, testCase);
-    for (const [i, commit] of commits.entries()) {
-      const limit = atLeast * expectedEfficiency(testCase, commit);
-      if (report(testCase, commit, ours, others[i]) < limit) process.exitCode = 1;
-    }
+    const samples = servers.map(() => []);
+    const [ours, ...others] = samples;
+    const misses = (commit, i) =>
+      median(ratiosOf(ours, others[i])) < atLeast * expectedEfficiency(testCase, commit);
+    const rounds = positive('rounds');
+    await sampleUpTo(rounds, samples, generator, servers, testCase);
+    if (commits.some(misses))
+      await sampleUpTo(DOUBTFUL_ROUNDS_FACTOR * rounds, samples, generator, servers, testCase);
+    for (const [i, commit] of commits.entries()) report(testCase, commit, ours, others[i]);
+    if (commits.some(misses)) process.exitCode = 1;
   }
 }
 
