@@ -20,6 +20,10 @@ const outlastsSessionEverywhere = ({ step, sessionSeconds }) =>
   step.outageSeconds > sessionSeconds &&
   step.actions.some(([action, routes]) => action === 'cut' && routes === 'servers');
 
+/** A Java client gives a silent server two thirds of its session timeout. */
+const isWriteGapUntilMoved = ({ record, ours, sessionSeconds }) =>
+  record === 'writeGapMs' && Math.min(...ours) < (sessionSeconds * 1_000 * 2) / 3;
+
 const isOnLaggingFollower = (difference) =>
   isAgainstZooKeeper(difference) &&
   difference.scenario.startsWith('follower-lag') &&
@@ -36,7 +40,7 @@ export const ACCEPTED = {
     isAgainstZooKeeper(difference) &&
     outlastsSessionEverywhere(difference),
   'Clients of a leader with heavy packet loss': (difference) =>
-    isDisconnection(difference) &&
+    (isDisconnection(difference) || isWriteGapUntilMoved(difference)) &&
     isAgainstZooKeeper(difference) &&
     difference.scenario === 'leader-loss' &&
     difference.isFaulty,
