@@ -7,6 +7,9 @@ const OUTAGE_SHARE = 1 / 6;
 /** Enough for TCP to send a dropped reply again twice. */
 const RESENT_READ_MS_MAX = 1_000;
 
+/** A Java client waits up to 1 s before each attempt, and 1 s more after it has tried all servers. */
+const RECONNECT_MS_MAX = 2_000;
+
 const isDisconnection = ({ record }) => ['disconnections', 'lostLeaderships'].includes(record);
 const isAgainstZooKeeper = ({ build }) => build.startsWith('zookeeper');
 
@@ -16,11 +19,16 @@ const lacksLeader = ({ step, isFaulty }) =>
 const isBeyondGoals = ({ step, sessionSeconds }) =>
   step.outageSeconds > sessionSeconds * OUTAGE_SHARE;
 
+const isWriteGapUntilReconnected = (difference) =>
+  difference.record === 'writeGapMs' &&
+  isAgainstZooKeeper(difference) &&
+  Math.min(...difference.ours) <= Math.max(...difference.theirs) + RECONNECT_MS_MAX;
+
 const outlastsSessionEverywhere = ({ step, sessionSeconds }) =>
   step.outageSeconds > sessionSeconds &&
   step.actions.some(([action, routes]) => action === 'cut' && routes === 'servers');
 
-/** A Java client gives a silent server two thirds of its session timeout. */
+/** The server must make its clients move before a Java client's own read timeout would. */
 const isWriteGapUntilMoved = ({ record, ours, sessionSeconds }) =>
   record === 'writeGapMs' && Math.min(...ours) < (sessionSeconds * 1_000 * 2) / 3;
 
@@ -34,7 +42,9 @@ export const ACCEPTED = {
   'Reads without a leader': (difference) =>
     difference.record === 'readMs' && lacksLeader(difference),
   'Disconnections in a long outage': (difference) =>
-    isDisconnection(difference) && lacksLeader(difference) && isBeyondGoals(difference),
+    (isDisconnection(difference) || isWriteGapUntilReconnected(difference)) &&
+    lacksLeader(difference) &&
+    isBeyondGoals(difference),
   'Sessions shorter than an outage between all servers': (difference) =>
     difference.record === 'expired' &&
     isAgainstZooKeeper(difference) &&
