@@ -47,6 +47,7 @@ export function writeAll(
         const left = error === null ? withoutFirst(rest, written) : [];
         if (error !== null) reject(error);
         else if (left.length === 0) resolve();
+        else if (written === 0) reject(new Error(`${file.path}: write returned 0 bytes`));
         else step(left, at + written);
       });
     };

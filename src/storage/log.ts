@@ -205,7 +205,7 @@ export class LogWriter {
       this.file.write(this.buffers, this.writeAt, this.onWritten);
       return;
     }
-    // The empty segments too, so that no later append waits for a second fsync.
+    // The empty segments too, so that appends to them need no second fsync.
     tagSegments(this.options, this.openSegments).then(
       () => this.writeBuffers(),
       (error: Error) => this.onWritten(error, 0),
