@@ -8,7 +8,7 @@ import type { ClientAddress, ServerLine } from '../protocol/server-line.ts';
 import type { OperatorHandler } from '../server/operator-request.ts';
 import { StartupConnection } from '../server/startup-connection.ts';
 import type { Platform, StartupResults } from './io.ts';
-import { writeLocalAccess } from './local-access.ts';
+import { syncLocalAccess, writeLocalAccess } from './local-access.ts';
 
 type ClientListenerIo = Pick<Platform, 'clock' | 'disk' | 'network' | 'clientNetwork' | 'logger'> &
   Pick<StartupResults, 'security' | 'localToken'>;
@@ -126,6 +126,7 @@ export class ClientListener {
     if ((this.sockets.first ?? this.secureSockets.first) === before) return errors;
     this.io.logger.info({ address: this.address, port: this.port }, 'client port moved');
     await this.writeLocalAccess();
+    await this.syncLocalAccess();
     return errors;
   }
 
@@ -135,6 +136,10 @@ export class ClientListener {
     const { address, port } = this;
     if (token === undefined) return;
     await writeLocalAccess(disk, this.config.dataDir, { address, port, token }, logger);
+  }
+
+  async syncLocalAccess(disk: Disk = this.io.disk): Promise<void> {
+    if (this.io.localToken !== undefined) await syncLocalAccess(disk, this.config.dataDir);
   }
 
   /** Throws unless the server is listening. */

@@ -2,7 +2,7 @@ import { utf8Encode } from '../base/utf8.ts';
 import type { Disk } from '../io/disk.ts';
 import type { Logger } from '../io/logger.ts';
 import type { Secrets } from '../io/secrets.ts';
-import { createAtomically, writeAll } from '../storage/files.ts';
+import { pathsOf, replaceFile, writeAll } from '../storage/files.ts';
 
 const NAME = 'local-access';
 const TOKEN_BYTES = 32;
@@ -43,6 +43,7 @@ export function parseLocalAccess(text: string): LocalAccess | null {
 
 /**
  * Writes the token to a file that only this process's user can read. The server runs without it.
+ * Clients wait for this write, so the fsyncs are left to `syncLocalAccess`.
  */
 export async function writeLocalAccess(
   disk: Disk,
@@ -51,14 +52,24 @@ export async function writeLocalAccess(
   logger: Logger,
 ): Promise<void> {
   const path = localAccessPath(dataDir);
-  const directory = path.slice(0, -NAME.length - 1);
   const bytes = utf8Encode(`${reachable(server.address)}:${server.port}\n${server.token}\n`);
   try {
-    await createAtomically(disk, directory, NAME, (file) => writeAll(file, [bytes], 0));
+    await replaceFile(disk, path, (file) => writeAll(file, [bytes], 0));
   } catch (error) {
     const message =
       'cannot write the local-access token; local commands need superuser credentials';
     logger.warn({ file: path, error }, message);
+  }
+}
+
+/** Offline commands read the fingerprint in the token, also after a power failure. */
+export async function syncLocalAccess(disk: Disk, dataDir: string): Promise<void> {
+  try {
+    const file = await disk.open(localAccessPath(dataDir), 'write');
+    await file.sync().finally(() => file.close());
+    await disk.syncDirectory(pathsOf(dataDir).own);
+  } catch {
+    // A failed write has been logged, and those commands also work without a fingerprint.
   }
 }
 

@@ -73,6 +73,8 @@ export class RoleRunner {
       current = await this.recover(null);
     }
     await this.host.listener.ensureOpen();
+    // A script may run a local command as soon as the server is ready.
+    await this.host.listener.writeLocalAccess(current.storage.disk);
     await this.startInstance(current.storage, current.recovered);
   }
 

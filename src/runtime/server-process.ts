@@ -134,7 +134,7 @@ export class ServerProcess implements RunningServer {
       await started;
       this.io.audit?.start();
       this.closeOnFailure();
-      await this.listener.writeLocalAccess(this.runner?.disk);
+      await this.listener.syncLocalAccess(this.runner?.disk);
     } catch (error) {
       this.status.stop();
       this.stopReloading();
@@ -267,8 +267,7 @@ export class ServerProcess implements RunningServer {
       return;
     }
     await this.startRole({ ...this.io, stopped: signal });
-    // The change may have moved the file away.
-    await this.listener.writeLocalAccess(this.runner?.disk);
+    await this.listener.syncLocalAccess(this.runner?.disk);
   }
 
   private async shutDown(): Promise<void> {

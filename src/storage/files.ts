@@ -84,20 +84,31 @@ export async function createAtomically(
   name: string,
   fill: (file: DiskFile) => Promise<void>,
 ): Promise<void> {
-  const temporary = `${directory}/${name}.tmp`;
+  await replaceFile(disk, `${directory}/${name}`, async (file) => {
+    await fill(file);
+    await file.sync();
+  });
+  await disk.syncDirectory(directory);
+}
+
+/** Writes a temporary file and renames it, so that no reader sees a part of it. Does not sync. */
+export async function replaceFile(
+  disk: Disk,
+  path: string,
+  fill: (file: DiskFile) => Promise<void>,
+): Promise<void> {
+  const temporary = `${path}.tmp`;
   await removeIfThere(disk, temporary);
   const file = await disk.open(temporary, 'create');
   try {
     await fill(file);
-    await file.sync();
   } catch (error) {
     await file.close();
     await removeIfThere(disk, temporary);
     throw error;
   }
   await file.close();
-  await disk.rename(temporary, `${directory}/${name}`);
-  await disk.syncDirectory(directory);
+  await disk.rename(temporary, path);
 }
 
 /** Copies a file into another directory, atomically and durably. */

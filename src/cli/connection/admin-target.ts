@@ -53,6 +53,6 @@ function readLocalAccess(dataDir: string, host: AdminHost): LocalAccess {
   }
   const access = parseLocalAccess(text);
   if (access === null)
-    throw new InvocationError(`${path} is malformed; restart the server to recreate it`);
+    throw new NoLocalAccessError(`${path} is malformed; restart the server to recreate it`);
   return access;
 }

@@ -264,7 +264,10 @@ export class RoleStart {
     }
     status.enter('bootstrapping');
     // The wait for peers may last until `quoll resolve`, which needs the token.
-    if (plan.kind === 'convert') await process.listener.writeLocalAccess();
+    if (plan.kind === 'convert') {
+      await process.listener.writeLocalAccess();
+      await process.listener.syncLocalAccess();
+    }
     const prepared = await role.prepare({ plan, found, storage, recovered });
     if ('change' in prepared) {
       io.logger.warn({ reason: prepared.reason }, RESTARTING);
