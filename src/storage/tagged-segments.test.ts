@@ -98,13 +98,3 @@ it.each([1, 2, 3])('a full disk at header write %i only delays the append', asyn
   expect(unmarkedFiles(rebooted)).toEqual([]);
   expect((await recover(rebooted)).entries).toHaveLength(3);
 });
-
-it('without forceSync, a power failure leaves no tagged record in a file of format 1', async () => {
-  const disk = new SimDisk();
-  const { storage } = await recover(disk, { forceSync: false });
-  await append(storage, [new Uint8Array(1_000)]);
-  await settle();
-  await appendTagged(storage);
-  for (let seed = 0; seed < 500; seed++)
-    expect(unmarkedFiles(disk.reboot(random(seed)))).toEqual([]);
-});

@@ -12,13 +12,12 @@ import { encodeSegmentHeader } from './segment.ts';
  * is in flight, and reports a full disk only if nothing worse has happened.
  */
 export async function tagSegments(
-  { checksums, clusterId, forceSync }: LogPlace & { readonly forceSync: boolean },
+  { checksums, clusterId }: LogPlace,
   segments: readonly OpenSegment[],
 ): Promise<void> {
   const tag = async ({ segment, file }: OpenSegment): Promise<void> => {
     if (segment.isTagged) return;
     await writeAll(file, [encodeSegmentHeader(checksums, segment.sequence, clusterId, true)], 0);
-    if (!forceSync) await file.sync();
     segment.isTagged = true;
   };
   const results = await Promise.allSettled(segments.map(tag));
