@@ -139,7 +139,8 @@ export class ClientListener {
   }
 
   async syncLocalAccess(disk: Disk = this.io.disk): Promise<void> {
-    if (this.io.localToken !== undefined) await syncLocalAccess(disk, this.config.dataDir);
+    const { logger, localToken } = this.io;
+    if (localToken !== undefined) await syncLocalAccess(disk, this.config.dataDir, logger);
   }
 
   /** Throws unless the server is listening. */

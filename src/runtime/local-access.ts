@@ -1,5 +1,5 @@
 import { utf8Encode } from '../base/utf8.ts';
-import type { Disk } from '../io/disk.ts';
+import { type Disk, isDiskError } from '../io/disk.ts';
 import type { Logger } from '../io/logger.ts';
 import type { Secrets } from '../io/secrets.ts';
 import { pathsOf, replaceFile, writeAll } from '../storage/files.ts';
@@ -63,13 +63,16 @@ export async function writeLocalAccess(
 }
 
 /** Offline commands read the fingerprint in the token, also after a power failure. */
-export async function syncLocalAccess(disk: Disk, dataDir: string): Promise<void> {
+export async function syncLocalAccess(disk: Disk, dataDir: string, logger: Logger): Promise<void> {
+  const path = localAccessPath(dataDir);
   try {
-    const file = await disk.open(localAccessPath(dataDir), 'write');
+    const file = await disk.open(path, 'write');
     await file.sync().finally(() => file.close());
     await disk.syncDirectory(pathsOf(dataDir).own);
-  } catch {
-    // A failed write has been logged, and those commands also work without a fingerprint.
+  } catch (error) {
+    // The file is missing after a failed write, which has been logged.
+    if (isDiskError(error, 'ENOENT')) return;
+    logger.warn({ file: path, error }, 'cannot write the local-access token; fsync failed');
   }
 }
 

@@ -30,6 +30,14 @@ describe.each([1, 3])('the local token with %i servers', (voters) => {
     expect(syncs).toBe(0);
   });
 
+  it('stays readable if its fsync fails, and the server logs that and serves', async () => {
+    const { bed, disk } = starting();
+    disk.fault = (operation, path) => (operation === 'sync' && path === PATH ? 'ENOSPC' : null);
+    await bed.logged('cannot write the local-access token; fsync failed');
+    await bed.settle(bed.client(1).create('/a'));
+    expect(tokenOn(disk)).toBe('token');
+  });
+
   it('survives a power failure after the start', async () => {
     const { bed, disk, isRunning } = starting();
     await bed.until(isRunning);
