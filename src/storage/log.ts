@@ -28,6 +28,7 @@ import {
   SEGMENT_HEADER_BYTES,
   type Segment,
 } from './segment.ts';
+import { SegmentSyncer } from './segment-syncer.ts';
 import { findSegment } from './segments.ts';
 import type { LogStart } from './superblock.ts';
 import { tagSegments } from './tagged-segments.ts';
@@ -60,6 +61,7 @@ export interface LogContent {
  */
 export class LogWriter {
   private readonly options: LogWriterOptions;
+  private readonly syncer = new SegmentSyncer();
   private readonly preallocator: SegmentPreallocator;
   /** The log's segments, oldest first. Preallocated segments are added when they are first used. */
   readonly segments: Segment[];
@@ -174,7 +176,7 @@ export class LogWriter {
     for (const { body } of entries) {
       assert(body.length <= LOG_BODY_BYTES_MAX, 'the batch exceeds the record size limit');
     }
-    const failure = this.failure;
+    const failure = this.failure ?? this.syncer.failure;
     if (failure !== null) {
       queueMicrotask(() => done(failure));
       return;
@@ -327,7 +329,7 @@ export class LogWriter {
   }
 
   private async leave(file: DiskFile, others: Promise<void>): Promise<void> {
-    if (!this.options.forceSync) await file.sync();
+    if (!this.options.forceSync) await this.syncer.sync(file);
     await file.close();
     await others;
   }
@@ -336,7 +338,7 @@ export class LogWriter {
   async sync(): Promise<void> {
     if (this.options.forceSync) return;
     await this.leaving;
-    await this.file.sync();
+    await this.syncer.sync(this.file);
   }
 
   /** Whether the segment is part of the log and no longer written to. */
@@ -447,7 +449,7 @@ export class LogWriter {
     try {
       await reserve.spend(async () => {
         await writeZeros(file, segment.end, to);
-        if (!forceSync) await file.sync();
+        if (!forceSync) await this.syncer.sync(file);
       });
     } catch (error) {
       if (!isDiskError(error, 'ENOSPC')) throw error;
@@ -509,7 +511,7 @@ export class LogWriter {
     this.reader.close();
     await this.listed;
     await this.preallocator.close();
-    await this.sync();
+    if (this.syncer.failure === null) await this.sync();
     await this.leaving;
     await this.file.close();
   }

@@ -1,0 +1,40 @@
+import { describe, expect, it } from 'vitest';
+import { SimDisk } from '../io/memory/disk.ts';
+import { adopt, append, recover, settle } from './storage.test-helper.ts';
+
+const BODY = new Uint8Array(500).fill(1);
+const IO_ERROR = { code: 'EIO', message: expect.stringContaining('ENOSPC') };
+
+describe('without forceSync, a full disk at the fsync of a segment stops the log', () => {
+  async function beforeFailure() {
+    const disk = new SimDisk();
+    const { storage } = await recover(disk, { forceSync: false });
+    await append(storage, [BODY, BODY]);
+    await settle();
+    let syncs = 0;
+    disk.fault = (operation, path) =>
+      operation === 'sync' && path.endsWith('.qlog') && ++syncs === 1 ? 'ENOSPC' : null;
+    return storage;
+  }
+
+  it('before a snapshot, also if a second fsync would succeed', async () => {
+    const storage = await beforeFailure();
+    await expect(storage.log.sync()).rejects.toThrow('ENOSPC');
+    await expect(storage.log.sync()).rejects.toMatchObject(IO_ERROR);
+    await expect(append(storage, [BODY])).rejects.toMatchObject(IO_ERROR);
+    await storage.close();
+  });
+
+  it('in a truncation', async () => {
+    const storage = await beforeFailure();
+    const adoption = { fromSlot: 2, entries: [], state: storage.state, decidedSlot: 0 };
+    await expect(adopt(storage, adoption)).rejects.toMatchObject(IO_ERROR);
+  });
+
+  it('at the end of a segment', async () => {
+    const storage = await beforeFailure();
+    while (storage.log.segments.length === 1) await append(storage, [BODY]);
+    await settle();
+    await expect(append(storage, [BODY])).rejects.toMatchObject(IO_ERROR);
+  });
+});
