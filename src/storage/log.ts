@@ -336,9 +336,7 @@ export class LogWriter {
 
   /** Makes all appended entries durable, even without forceSync. */
   async sync(): Promise<void> {
-    if (this.options.forceSync) return;
-    await this.leaving;
-    await this.syncer.sync(this.file);
+    if (!this.options.forceSync) await this.syncer.sync(this.file);
   }
 
   /** Whether the segment is part of the log and no longer written to. */
@@ -361,7 +359,7 @@ export class LogWriter {
       if (lost.segment === this.current) this.file = next.file;
       else this.preallocator.replace(next);
       this.noteLess();
-      await lost.file.close();
+      await this.syncer.close(lost.file);
     }
   }
 
@@ -428,11 +426,13 @@ export class LogWriter {
     this.last = place.tail;
     this.rewrites++;
     this.noteLess();
-    await this.file.close();
     const opened = await openSegments(this.options, [holder, ...freed]);
     const [current, ...ready] = opened as [OpenSegment, ...OpenSegment[]];
+    // A snapshot may sync `this.file` at any time, so it must always be open.
+    const left = this.file;
     this.file = current.file;
     this.preallocator.giveBack(ready);
+    await this.syncer.close(left);
     for (const [index, segment] of opened.entries()) {
       await this.erase(segment, ends[index] as number);
     }
@@ -478,7 +478,7 @@ export class LogWriter {
       );
       const [first, ...rest] = (await openSegments(this.options, fresh)) as [OpenSegment];
       // Close it only now: if creating the new segments fails, `close` still has to close it.
-      await this.file.close();
+      await this.syncer.close(this.file);
       this.segments.splice(0, Number.POSITIVE_INFINITY, first.segment);
       this.current = first.segment;
       this.file = first.file;
@@ -513,7 +513,7 @@ export class LogWriter {
     await this.preallocator.close();
     if (this.syncer.failure === null) await this.sync();
     await this.leaving;
-    await this.file.close();
+    await this.syncer.close(this.file);
   }
 }
 

@@ -3,7 +3,7 @@ import { SimDisk } from '../io/memory/disk.ts';
 import { adopt, append, recover, settle } from './storage.test-helper.ts';
 
 const BODY = new Uint8Array(500).fill(1);
-const IO_ERROR = { code: 'EIO', message: expect.stringContaining('ENOSPC') };
+const FATAL = { code: 'OTHER', cause: { code: 'ENOSPC' } };
 
 describe('without forceSync, a full disk at the fsync of a segment stops the log', () => {
   async function beforeFailure() {
@@ -20,21 +20,34 @@ describe('without forceSync, a full disk at the fsync of a segment stops the log
   it('before a snapshot, also if a second fsync would succeed', async () => {
     const storage = await beforeFailure();
     await expect(storage.log.sync()).rejects.toThrow('ENOSPC');
-    await expect(storage.log.sync()).rejects.toMatchObject(IO_ERROR);
-    await expect(append(storage, [BODY])).rejects.toMatchObject(IO_ERROR);
+    await expect(storage.log.sync()).rejects.toMatchObject(FATAL);
+    await expect(append(storage, [BODY])).rejects.toMatchObject(FATAL);
     await storage.close();
   });
 
   it('in a truncation', async () => {
     const storage = await beforeFailure();
     const adoption = { fromSlot: 2, entries: [], state: storage.state, decidedSlot: 0 };
-    await expect(adopt(storage, adoption)).rejects.toMatchObject(IO_ERROR);
+    await expect(adopt(storage, adoption)).rejects.toMatchObject(FATAL);
   });
 
   it('at the end of a segment', async () => {
     const storage = await beforeFailure();
     while (storage.log.segments.length === 1) await append(storage, [BODY]);
     await settle();
-    await expect(append(storage, [BODY])).rejects.toMatchObject(IO_ERROR);
+    await expect(append(storage, [BODY])).rejects.toMatchObject(FATAL);
   });
+});
+
+it('without forceSync, a snapshot may sync the log at any point of a truncation', async () => {
+  for (let turns = 0; turns < 40; turns++) {
+    const disk = new SimDisk();
+    const { storage } = await recover(disk, { forceSync: false });
+    await append(storage, [BODY, BODY]);
+    await settle();
+    const cutting = storage.log.cut(await storage.log.cutPlace(2));
+    for (let i = 0; i < turns; i++) await null;
+    await Promise.all([cutting, storage.log.sync()]);
+    expect((await recover(disk.reboot(() => 0))).entries).toHaveLength(1);
+  }
 });

@@ -461,6 +461,7 @@ class SimFile implements DiskFile {
   sync(): Promise<void> {
     let commit = (): void => {};
     const begin = (): void => {
+      if (this.isClosed) throw failure('OTHER', 'sync', this.path);
       commit = this.inode.beginSync();
     };
     const refuse = (): void => this.inode.refuseSync();
