@@ -11,7 +11,7 @@ COPY tools tools
 RUN node tools/build.mjs && npm prune --omit=dev --ignore-scripts
 
 FROM ${NODE_IMAGE}
-LABEL org.opencontainers.image.title="Quoll" org.opencontainers.image.version="0.8.0"
+LABEL org.opencontainers.image.title="Quoll" org.opencontainers.image.version="0.9.0"
 # Kerberos needs GSSAPI. Health checks written for the images of ZooKeeper, Bitnami and Confluent
 # use nc, curl, openssl and the scripts that are linked below.
 # Group 0 may write because OpenShift runs images with an arbitrary uid in that group.
