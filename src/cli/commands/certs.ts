@@ -1,8 +1,10 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Command } from 'commander';
+import { printable } from '../../base/printable.ts';
 import type { CommandContext } from '../command.ts';
 import { CA_DAYS, createCertificates } from '../configuration/certs.ts';
+import { skippedByRenewal } from '../configuration/certs-renewal.ts';
 import { durationOption } from '../durations.ts';
 import { InvocationError } from '../exit-code.ts';
 import { reportingPartialEffect } from '../partial-effect.ts';
@@ -81,15 +83,21 @@ export function registerCerts(program: Command, { terminal }: CommandContext): v
     const request = { dir, installDir, renew, servers, clients, days: options.validFor };
     const hasCa = existsSync(join(dir, 'ca-key.pem'));
     const finishing = typed.text({ host: options.host ?? [], client: options.client ?? [] });
+    const reported = new Set<string>();
     await reportingPartialEffect(terminal, (begin) =>
       createCertificates(
         request,
-        (action, path) => terminal.out(`${action} ${path}\n`),
+        (action, path) => {
+          reported.add(path);
+          terminal.out(`${action} ${path}\n`);
+        },
         () => begin(`${dir} may be partly written; finish it with ${finishing}`),
       ),
     );
     // Not an error, because a script may pass --renew on its first run too.
     if (renew && !hasCa) printWarning(terminal, `${dir} had no CA. ${NEW_CA}`);
     else terminal.out(renew ? AFTER_RENEWAL : NEXT_STEPS);
+    for (const text of renew ? skippedByRenewal(dir, reported) : [])
+      printWarning(terminal, printable(text));
   });
 }

@@ -1,7 +1,9 @@
 import { X509Certificate } from 'node:crypto';
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { shellWord } from '../../base/shell-word.ts';
 import { decodeTextFile } from '../../base/text-file.ts';
+import { expiryOf } from '../../security/tls/key-store.ts';
 import { matchesHost } from '../../security/tls/names.ts';
 import { InvocationError } from '../exit-code.ts';
 
@@ -44,6 +46,31 @@ export function serversToRenew(dir: string, servers: readonly Hosts[]): Map<numb
 
 export function byPosition(servers: readonly Hosts[]): Map<number, Hosts> {
   return new Map(servers.map((hosts, i) => [i + 1, hosts]));
+}
+
+/** One sentence for each server and client in `dir` whose key store is not among `renewed`. */
+export function skippedByRenewal(dir: string, renewed: ReadonlySet<string>): string[] {
+  // A key store may have been moved to its user, which leaves its settings.
+  const names = readdirSync(dir).flatMap(
+    (file) => /^(server-\d+|client-.+)\.(pem|cfg|properties)$/.exec(file)?.[1] ?? [],
+  );
+  return [...new Set(names)].sort().flatMap((name) => {
+    const path = join(dir, `${name}.pem`);
+    if (renewed.has(path)) return [];
+    const certificate = readCertificate(path);
+    const hosts = certificate === null ? [] : alternativeHosts(certificate);
+    const fix = name.startsWith('client-')
+      ? `add --client ${shellWord(name.slice('client-'.length))}`
+      : 'list all servers with --host, in their original order';
+    const owner = hosts.length > 0 ? ` (${hosts.join(',')})` : '';
+    return `${path}${owner} was not renewed, and ${expiryText(certificate)}; to renew it, ${fix}`;
+  });
+}
+
+function expiryText(certificate: X509Certificate | null): string {
+  if (certificate === null) return 'its expiry is unknown because the file is missing or invalid';
+  const atMs = expiryOf(certificate);
+  return `${atMs < Date.now() ? 'expired' : 'expires'} on ${new Date(atMs).toISOString().slice(0, 10)}`;
 }
 
 /** Null if the file is missing or invalid, so that it matches no name. */

@@ -72,16 +72,40 @@ it('matches a partial list of servers by name, and a full list by position', asy
   await expect(renew('zk3')).rejects.toThrow('no certificate');
 });
 
+async function outputOf(...args: string[]): Promise<string> {
+  const printed: string[] = [];
+  const print = (text: string) => printed.push(text);
+  const program = new Command();
+  registerCerts(program, { terminal: { out: print, err: print } });
+  await program.parseAsync(['certs', ...args], { from: 'user' });
+  return printed.join('');
+}
+
+it('names each certificate that a renewal leaves out, with its expiry', async () => {
+  const { dir, create, read } = workspace();
+  await create({ servers: [['zk1'], ['zk2']], clients: ['admin', 'app', 'moved'] });
+  rmSync(`${dir}/client-moved.pem`);
+  const day = (name: string) =>
+    new Date(new X509Certificate(read(name)).validTo).toISOString().slice(0, 10);
+  const skipped = async (...args: string[]) =>
+    (await outputOf('--dir', dir, '--host', 'zk1', '--client', 'admin', ...args)).match(
+      /\w+-\w+\.pem.* not renewed.*/g,
+    );
+  expect(await skipped()).toBeNull();
+  expect(await skipped('--renew')).toEqual([
+    `client-app.pem was not renewed, and expires on ${day('client-app.pem')}; to renew it, add --client app`,
+    expect.stringMatching(/^client-moved.pem .* unknown .* --client moved$/),
+    expect.stringContaining(
+      `server-2.pem (zk2) was not renewed, and expires on ${day('server-2.pem')}`,
+    ),
+  ]);
+  expect(await skipped('--renew', '--host', 'zk2', '--client', 'app', 'moved')).toBeNull();
+});
+
 it('does not advise replacing key stores if --renew had to create the CA', async () => {
   const { dir } = workspace();
-  const renew = async () => {
-    const printed: string[] = [];
-    const print = (text: string) => printed.push(text);
-    const program = new Command();
-    registerCerts(program, { terminal: { out: print, err: print } });
-    await program.parseAsync(['certs', '--renew', '--dir', dir, '--host', 'zk1'], { from: 'user' });
-    return printed.join('').match(/had no CA|over the old one/g);
-  };
+  const renew = async () =>
+    (await outputOf('--renew', '--dir', dir, '--host', 'zk1')).match(/had no CA|over the old one/g);
   expect(await renew()).toEqual(['had no CA']);
   expect(await renew()).toEqual(['over the old one']);
 });
