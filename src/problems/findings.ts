@@ -74,6 +74,10 @@ export const FINDINGS = {
     'note',
     'Add hlth to 4lw.commands.whitelist, and upgrade servers that do not have it.',
   ],
+  'feature-level-will-rise': [
+    'note',
+    'To keep a rolling downgrade possible, set quoll.maxFeatureLevel to the current level in every zoo.cfg before you upgrade the last server.',
+  ],
   'feature-level-held': [
     'note',
     'To use the newer features, upgrade these servers, or raise or remove quoll.maxFeatureLevel on them.',

@@ -6,7 +6,7 @@ import {
   REJECTED,
   shortVersion,
 } from './facts.ts';
-import { featureLevelOf } from './feature-level.ts';
+import { comingFeatureLevel, featureLevelOf } from './feature-level.ts';
 import { finding, type HealthFinding, isReplicated, reasonFinding } from './finding.ts';
 
 /** What only a comparison of the servers shows, and the reasons that all of them share. */
@@ -36,6 +36,13 @@ export function* ensembleFindings({ members, quorum }: EnsemblePoll): Generator<
   if (new Set(members.flatMap(({ health }) => health?.archive?.restoresAtBootstrap ?? [])).size > 1)
     yield finding('archive-settings-differ', 'only some servers have restoreAtBootstrap');
   const { level, heldBy = [] } = featureLevelOf(members) ?? {};
+  const coming = comingFeatureLevel(members);
+  if (coming !== null) {
+    yield finding(
+      'feature-level-will-rise',
+      `the feature level will rise to ${coming} when all servers run the new version, unless one has quoll.maxFeatureLevel=${level}`,
+    );
+  }
   if (heldBy.length > 0) {
     const names = heldBy.map(
       ({ id, cause }) => `${id === null ? 'a server' : `server ${id}`} (${cause})`,

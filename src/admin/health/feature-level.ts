@@ -1,4 +1,4 @@
-import type { PolledMember } from './facts.ts';
+import { isActive, type PolledMember } from './facts.ts';
 
 export interface FeatureLevel {
   readonly level: number;
@@ -27,4 +27,21 @@ export function featureLevelOf(members: readonly PolledMember[]): FeatureLevel |
       : [];
   });
   return { level, heldBy };
+}
+
+/**
+ * The level that the ensemble will reach once its older or stopped servers run the newest version.
+ * Null if there are none, or if an upgraded server's `quoll.maxFeatureLevel` prevents the rise. An
+ * older server's report does not show whether it has that key.
+ */
+export function comingFeatureLevel(members: readonly PolledMember[]): number | null {
+  const { level = 0, heldBy = [] } = featureLevelOf(members) ?? {};
+  const upgraded = members
+    .flatMap(({ health }) => health?.featureLevels ?? [])
+    .filter(({ supported }) => supported > level);
+  const isWaiting = heldBy.length > 0 || members.some(({ error }) => error !== undefined);
+  // Without a leader, the servers that answer may not know the latest level.
+  if (upgraded.length === 0 || !isWaiting || !members.some(isActive)) return null;
+  const coming = Math.min(...upgraded.map(({ allowed }) => allowed));
+  return coming > level ? coming : null;
 }

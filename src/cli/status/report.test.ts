@@ -3,6 +3,7 @@ import { expect, it } from 'vitest';
 import { mostUrgent } from '../../admin/diagnosis.ts';
 import { healthText } from '../../admin/four-letter/health.ts';
 import { STATUS, statusWith } from '../../admin/four-letter/words.test-helper.ts';
+import { ensembleFindings } from '../../admin/health/ensemble-findings.ts';
 import { featureLevelOf } from '../../admin/health/feature-level.ts';
 import { failureTolerance } from '../../admin/health/tolerance.ts';
 import type { EnsembleStatus } from '../../admin/status.ts';
@@ -180,6 +181,26 @@ it('names the servers that hold the feature level back', () => {
   });
   expect(featureLevelOf([member(1, 4, 4), member(2, 3)])).toEqual({ level: 4, heldBy: [] });
   expect(featureLevelOf([older])).toBeNull();
+});
+
+it('announces a rise of the feature level, unless a key prevents it', () => {
+  const server = (allowed: number, supported: number) => ({
+    mode: 'follower',
+    health: { service: {}, featureLevels: { current: 4, allowed, supported } },
+  });
+  const [old, upgraded, stopped] = [server(4, 4), server(6, 6), { error: 'refused' }];
+  const noteOf = (...members: object[]) =>
+    [...ensembleFindings({ members, quorum: null })].find(
+      ({ code }) => code === 'feature-level-will-rise',
+    );
+  expect(noteOf(upgraded, old, old)).toMatchObject({
+    severity: 'note',
+    message: expect.stringMatching(/rise to 6 .* quoll.maxFeatureLevel=4$/),
+  });
+  expect(noteOf(upgraded, upgraded, stopped)?.message).toContain('rise to 6');
+  expect(noteOf(upgraded, server(5, 6), old)?.message).toContain('rise to 5');
+  expect(noteOf(upgraded, server(4, 6), old)).toBeUndefined();
+  expect(noteOf(old, old, stopped)).toBeUndefined();
 });
 
 it('falls back to the enabled words', async () => {

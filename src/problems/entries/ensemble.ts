@@ -163,6 +163,12 @@ export const STATUS: Entries = {
     causes: 'A rolling upgrade is in progress, or has missed a server.',
     see: ['docs/operating/upgrade.md#rolling-upgrade'],
   },
+  'feature-level-will-rise': {
+    title: 'the upgrade will raise the feature level',
+    clients: UNAFFECTED,
+    causes: 'No upgraded server holds the level.',
+    see: ['docs/operating/upgrade.md#downgrade'],
+  },
   'feature-level-held': {
     title: 'servers keep the ensemble from raising its feature level',
     clients: 'They cannot use the features of the higher levels.',

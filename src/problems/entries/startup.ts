@@ -179,7 +179,7 @@ export const STARTUP: Entries = {
   'feature-level-above-max': {
     severity: 'warning',
     title: 'quoll.maxFeatureLevel was set too late',
-    steps: ['Remove the key. A downgrade needs a backup.'],
+    steps: ['Remove the key. A downgrade needs an export or a backup.'],
     clients: UNAFFECTED,
     causes:
       'The ensemble had already raised its feature level when the key was set, and a feature level is never lowered.',

@@ -18,7 +18,7 @@ import type { MemberPeering } from '../roles/member-peering.ts';
 import type { Peering } from '../roles/peering.ts';
 import type { ServerRole } from '../roles/role.ts';
 import { flagsOf } from './command-flags.ts';
-import { featureLevelMax, featureLevelWarner } from './feature-level.ts';
+import { featureLevelLogger, featureLevelMax } from './feature-level.ts';
 import { QuotaWarnings } from './quota-warnings.ts';
 
 /** A leader resends dropped entries after every heartbeat. */
@@ -57,7 +57,7 @@ export function createReplica(
   const { serverId } = role;
   const { timeouts } = config;
   const levelMax = featureLevelMax(config, state);
-  const warnIfAbove = featureLevelWarner(levelMax, logger);
+  const logFeatureLevel = featureLevelLogger(state.level, levelMax, logger);
   const replica: Replica = new Replica({
     serverId,
     isDynamic: role.isDynamic,
@@ -121,7 +121,7 @@ export function createReplica(
     onDecided: (entries) => member?.decided(entries),
     onApplied: (entry) => {
       if (entry.kind === EntryKind.opening) hooks?.onServing?.(storage.identity.clusterId);
-      warnIfAbove(state.level);
+      logFeatureLevel(state.level);
       hooks?.onDecided(entry);
       hooks?.onApplied(entry.slot, state.digestHigh, state.digestLow);
       events.onApplied(entry);

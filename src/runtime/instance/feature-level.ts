@@ -8,17 +8,30 @@ export function featureLevelMax(config: ServerConfig, { levelSupported }: State)
 }
 
 /**
- * Returns a function that warns once if the level exceeds `levelMax`. The server keeps running,
- * because a level is never lowered, and a forgotten key must not stop an ensemble.
+ * Returns a function that logs each rise above `initial`, and warns once if the level exceeds
+ * `levelMax`. The server keeps running, because a level is never lowered, and a forgotten key must
+ * not stop an ensemble.
  */
-export function featureLevelWarner(levelMax: number, logger: Logger): (level: number) => void {
+export function featureLevelLogger(
+  initial: number,
+  levelMax: number,
+  logger: Logger,
+): (level: number) => void {
+  let from = initial;
   let hasWarned = false;
   return (level) => {
+    if (level > from) {
+      logger.info(
+        { from, to: level },
+        'feature level raised; versions that lack it cannot use this data',
+      );
+      from = level;
+    }
     if (level <= levelMax || hasWarned) return;
     hasWarned = true;
     logger.warn(
-      { level, maxFeatureLevel: levelMax },
-      'the feature level is already above quoll.maxFeatureLevel; a rollback needs a backup',
+      { featureLevel: level, maxFeatureLevel: levelMax },
+      'the feature level is already above quoll.maxFeatureLevel; a rollback needs an export or a backup',
     );
   };
 }

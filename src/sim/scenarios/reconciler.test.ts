@@ -258,8 +258,10 @@ it.each(THREE)('quoll.maxFeatureLevel on voter %i alone holds the level back', a
   await roll(scene, [...others, ...others], files(THREE));
   await scene.world.run(12_000_000);
   expect(THREE.map((id) => scene.featureLevel(id))).toEqual([3, 3, 3]);
+  const earlier = count(scene, 'feature level raised');
   scene.start(holder, files(THREE));
   await scene.until(() => THREE.every((id) => scene.featureLevel(id) === LEVEL_SUPPORTED));
+  expect(count(scene, 'feature level raised')).toBe(earlier + 3);
 });
 
 it('quoll.maxFeatureLevel below the level of the ensemble warns, and stops no server', async () => {
