@@ -1,5 +1,6 @@
 import { HttpPorts } from '../admin/http/ports.ts';
 import type { ProcessProbe } from '../admin/process-status.ts';
+import type { ServerStatus } from '../admin/status.ts';
 import type { ServerConfig } from '../config/server-config.ts';
 import { serverLinesIn } from '../config/server-lines.ts';
 import type { Logger } from '../io/logger.ts';
@@ -59,6 +60,8 @@ export interface ServerDeps {
   readonly ioThreadModule?: URL | undefined;
   /** Called once the I/O threads run, because V8 resets heap flags when a thread starts. */
   readonly tuneV8?: () => void;
+  /** Receives the live status before bootstrap and recovery, which can take long. */
+  readonly onStatus?: (status: ServerStatus) => void;
   /** Opens the HTTP port even if the configuration does not mention it. */
   readonly opensHttpByDefault?: boolean;
   /** Ends a start that still waits for other servers: `startServer` throws its reason. */
@@ -89,7 +92,7 @@ async function startWith(
   deps: ServerDeps,
   threads: IoThreads | null,
 ): Promise<RunningServer> {
-  const { logger, stopped } = deps;
+  const { logger, stopped, onStatus } = deps;
   const disk = new NodeDisk();
   const secrets = new NodeSecrets();
   const token = generateToken(secrets, wholeFingerprint(config));
@@ -142,6 +145,7 @@ async function startWith(
     process: PROCESS,
     memory: processMemory(),
     localToken: token,
+    ...(onStatus && { onStatus }),
     ...(stopped === undefined ? {} : { stopped }),
   });
   const release = (): void => void dnsCache.stop();

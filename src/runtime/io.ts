@@ -57,6 +57,8 @@ export interface Platform {
   readonly logger: Logger;
   /** Process statistics for monitoring. Absent: none are reported. */
   readonly process?: ProcessProbe;
+  /** Receives the live status of the process before bootstrap and recovery start. */
+  readonly onStatus?: (status: ServerStatus) => void;
   /** Absent: unlimited. */
   readonly memory?: ProcessMemory;
   /** Collects garbage and shrinks the process. Absent: the runtime decides when to do so. */
@@ -94,8 +96,6 @@ export interface StartupResults {
 export interface TestSettings {
   /** Absent: the usual sizes and periods. */
   readonly archiveTuning?: ArchiveTuning;
-  /** Receives the live status of the process before bootstrap and recovery start. */
-  readonly onStatus?: (status: ServerStatus) => void;
   readonly hooks?: ReplicaHooks;
   /** File sizes; absent: the defaults. Small ones make rolls and trims frequent. */
   readonly storageSizes?: StorageSizes;

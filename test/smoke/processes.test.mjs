@@ -1,4 +1,4 @@
-// The built program as real processes: a kill, a failover and the command line.
+// The built program as real processes: a kill, a failover, signals and the command line.
 
 import { execFileSync, spawnSync } from 'node:child_process';
 import { rmSync } from 'node:fs';
@@ -6,6 +6,7 @@ import { beforeAll, expect, onTestFinished, test } from 'vitest';
 import { scratchDirectory } from '../lib/builds.mjs';
 import { quoll, runQuoll } from '../lib/commands.mjs';
 import { Ensemble } from '../lib/ensemble.mjs';
+import { eventually } from '../lib/waiting.mjs';
 import { Connection, Flag } from '../lib/wire.mjs';
 
 const SESSION_TIMEOUT_MS = 120_000;
@@ -14,8 +15,8 @@ const ELECTION_LIMIT_MS = 60_000;
 // This builds dist/ only if a source has changed.
 beforeAll(() => void execFileSync(process.execPath, ['tools/prepare.mjs']), 600_000);
 
-async function startServers(name, count) {
-  const settings = { maxSessionTimeout: SESSION_TIMEOUT_MS };
+async function startServers(name, count, extra = {}) {
+  const settings = { maxSessionTimeout: SESSION_TIMEOUT_MS, ...extra };
   const ensemble = await Ensemble.create(name, { size: count > 1 ? count : 0, settings });
   onTestFinished(async () => {
     await ensemble.stopAll();
@@ -69,6 +70,45 @@ test("three servers replace a killed leader, and a follower's client stays conne
 
   await ensemble.start(leader);
   await expectStored(await connect(ensemble.port(leader)), ['/before', '/after']);
+});
+
+/** Sends the signals of logrotate and of a thread dump, and returns the line that answers them. */
+async function signalled(ensemble, id) {
+  for (const signal of ['SIGUSR1', 'SIGUSR2', 'SIGQUIT']) ensemble.signal(id, signal);
+  const member = ensemble.member(id);
+  const line = () => /^.*"diagnostic dump".*\n/m.exec(member.log)?.[0];
+  await eventually('the server answers SIGQUIT', () => line() || !member.isRunning);
+  expect(member.isRunning).toBe(true);
+  return line();
+}
+
+test('a server survives SIGUSR1 and SIGUSR2, and answers SIGQUIT at any log level', async (context) => {
+  context.skip(process.platform === 'win32', 'Windows lacks these signals');
+  const server = await startServers('signals', 1, { 'quoll.logLevel': 'error' });
+  const client = await connect(server.port(1));
+  await create(client, '/secret');
+
+  const line = await signalled(server, 1);
+  expect(JSON.parse(line)).toMatchObject({
+    role: 'standalone',
+    memory: { rss: expect.any(Number) },
+    usage: { 'pending-requests': 0, 'pending-writes': 0, 'unread-output': 0 },
+  });
+  expect(line).not.toContain('secret');
+  await expectStored(client, ['/secret']);
+  await server.stopAll();
+  expect(server.member(1).log).not.toMatch(/debugger|inspector/i);
+});
+
+test('a server that waits for its peers answers SIGQUIT too', async (context) => {
+  context.skip(process.platform === 'win32', 'Windows lacks these signals');
+  const ensemble = await Ensemble.create('waiting', { size: 3 });
+  onTestFinished(() => ensemble.stopAll().then(() => ensemble.removeFiles()));
+  await ensemble.start(1, { wait: false });
+  await eventually('it waits', () => /bootstrap/.test(ensemble.member(1).log));
+  const dump = JSON.parse(await signalled(ensemble, 1));
+  expect(dump).toMatchObject({ role: 'none', phase: 'bootstrapping' });
+  expect(dump.conditions).not.toEqual([]);
 });
 
 test('the command line writes and reads a znode, and reports a missing one', async () => {

@@ -22,6 +22,7 @@ Examples:
   quoll serve zoo.cfg -DmaxCnxns=1000 -Djute.maxbuffer=4194304
 
 SIGTERM or SIGINT starts a graceful shutdown. A second signal exits immediately.
+SIGQUIT logs the server's role, conditions, memory and queues. SIGUSR1 and SIGUSR2 are ignored.
 Exit codes: 0 stopped on request, 1 failed, 2 invalid arguments or configuration, 3 data directory
 error, 14 cannot bind the quorum port, 20 state diverged from the majority.`;
 

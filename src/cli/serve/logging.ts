@@ -12,6 +12,8 @@ export interface ProcessLogger extends Logger {
    * timestamps.
    */
   open(delayMs: number): Promise<void>;
+  /** Logs a line that the operator has asked for, as `info` but at any log level. */
+  always(fields: LogFields, message: string): void;
   /** Settles once everything is written, or the reader has been blocked for a while. */
   close(): Promise<void>;
   /** Writes out what it can at once, for a process that ends in the middle of things. */
@@ -85,6 +87,10 @@ class DeferredLogger implements ProcessLogger {
     this.log('error', fields, message);
   }
 
+  always(fields: LogFields, message: string): void {
+    this.write('info', fields, message);
+  }
+
   async open(delayMs: number): Promise<void> {
     if (delayMs > 0) await delay(delayMs, undefined, { ref: false });
     this.opening ??= this.load();
@@ -112,7 +118,10 @@ class DeferredLogger implements ProcessLogger {
   }
 
   private log(level: LogLevel, fields: LogFields, message: string): void {
-    if (LEVELS.indexOf(level) < this.threshold) return;
+    if (LEVELS.indexOf(level) >= this.threshold) this.write(level, fields, message);
+  }
+
+  private write(level: LogLevel, fields: LogFields, message: string): void {
     const line = { level, timeMs: Date.now(), fields, message };
     if (this.sink !== null) this.sink.write(line);
     else if (this.waiting.push(line) >= WAITING_MAX) this.flush();

@@ -3,6 +3,7 @@ import { pendingOutput } from '../../io/node/pending-output.ts';
 import { setServerFlags } from '../../io/node/v8-flags.ts';
 import { SHUTDOWN_MESSAGE } from '../signals.ts';
 import { isDetached, type Terminal } from '../terminal.ts';
+import { dumpOnSigquit } from './diagnostic-dump.ts';
 import { createLogger } from './logging.ts';
 import type { ServeHost } from './serve.ts';
 import { loadTerminate, type Terminate } from './windows-exit.ts';
@@ -54,10 +55,11 @@ export function processHost(terminal: Terminal): ServeHost {
         fd: 2,
       }),
     startServer: async (config, logger, stopped) => {
+      const onStatus = dumpOnSigquit(logger);
       if (process.platform === 'win32') terminate = await loadTerminate().catch(() => null);
       // Only after everything has loaded, or V8 would reject the code cache of Node's modules.
       const tuneV8 = (): void => setServerFlags('tuned');
-      return startServer(config, { logger, stopped, tuneV8, opensHttpByDefault: true });
+      return startServer(config, { logger, stopped, tuneV8, onStatus, opensHttpByDefault: true });
     },
     onSignal: (callback) => {
       for (const signal of ['SIGTERM', 'SIGINT'] as const) process.on(signal, callback);

@@ -17,7 +17,11 @@ export interface ServeHost {
   readonly isDetached: boolean;
   createLogger(config: ServerConfig): ProcessLogger;
   /** `stopped` ends a start that loads data or waits for other servers, with its reason. */
-  startServer(config: ServerConfig, logger: Logger, stopped: AbortSignal): Promise<RunningServer>;
+  startServer(
+    config: ServerConfig,
+    logger: ProcessLogger,
+    stopped: AbortSignal,
+  ): Promise<RunningServer>;
   /** Calls back on each request to stop, and on each uncaught error. */
   onSignal(callback: (signal: string) => void): void;
   /** Calls back on each request to read files again. */

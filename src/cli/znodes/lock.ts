@@ -24,10 +24,7 @@ export interface LockArguments {
   readonly killAfter?: number;
 }
 
-/**
- * Without a listener, SIGUSR1 opens Node.js's debugger, and SIGUSR2 ends this process. Connecting
- * can take long, so it listens before that.
- */
+/** Without a listener, SIGUSR2 ends this process. Connecting can take long, so it listens first. */
 export function runLocked(run: Run, args: LockArguments): Promise<void> {
   const [path = '', ...operands] = run.operands;
   return withSignals(

@@ -1,0 +1,47 @@
+import { knownMode, type ServerStatus } from '../../admin/status.ts';
+import type { LogFields } from '../../io/logger.ts';
+import type { ProcessLogger } from './logging.ts';
+
+/**
+ * Answers SIGQUIT with one line in the log, where a JVM prints a thread dump. The result takes the
+ * server's status, once that exists.
+ */
+export function dumpOnSigquit(logger: ProcessLogger): (status: ServerStatus) => void {
+  let known: ServerStatus | null = null;
+  process.on('SIGQUIT', () => {
+    const fields = known === null ? { role: 'none', phase: 'starting' } : statusFields(known);
+    logger.always({ ...fields, memory: memoryUsage() }, 'diagnostic dump');
+  });
+  return (status) => {
+    known = status;
+  };
+}
+
+/** Only codes and numbers, because dumps get attached to public bug reports. */
+function statusFields(status: ServerStatus): LogFields {
+  const { version, phase, ensemble } = status;
+  const service = status.service();
+  const usages = status.limitUsage?.() ?? [];
+  return {
+    version,
+    role: knownMode(status, service) ?? 'none',
+    phase,
+    conditions: service.reasons.map(({ code }) => code),
+    usage: Object.fromEntries(usages.map(({ name, used }) => [name, used])),
+    ...(ensemble && {
+      leader: ensemble.leaderId(),
+      lastSlot: ensemble.lastSlot(),
+      decidedSlot: ensemble.decidedSlot(),
+      followers: ensemble.followers() ?? undefined,
+    }),
+  };
+}
+
+/** Linux reports the resident size in a file, which a server without free descriptors cannot open. */
+function memoryUsage(): NodeJS.MemoryUsage | null {
+  try {
+    return process.memoryUsage();
+  } catch {
+    return null;
+  }
+}
