@@ -27,10 +27,11 @@ export const releasedCommits = [
   'aaaac7ce',
   '4634cc03',
   '5398134a',
+  '775882bf',
 ];
 export const releasedCommit = releasedCommits.at(-1);
 /** The feature level of that release. */
-export const releasedLevel = 5;
+export const releasedLevel = 6;
 
 /** No release's bundles need these. With their dependencies, they are most of an installation. */
 const TEST_TOOLS =

@@ -1,16 +1,18 @@
-// Whether a server catches up from the log or from a snapshot, beside the latest release.
+// Whether a server catches up from the log or from a snapshot, beside earlier releases.
 //   node test/release/catch-up.mjs
 import assert from 'node:assert/strict';
 import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { buildRelease, releasedLevel } from '../lib/builds.mjs';
+import { buildRelease } from '../lib/builds.mjs';
 import { Ensemble } from '../lib/ensemble.mjs';
 import { eventually } from '../lib/waiting.mjs';
 import { Connection } from '../lib/wire.mjs';
 
 const CURRENT = 'dist/quoll.cjs';
-const RELEASED = `${buildRelease().root}/dist/quoll.cjs`;
+/** Version 0.7.0, with feature level 5, neither asks for history nor reports a backlog. */
+const WITHOUT_HISTORY = buildRelease('5398134a').binary;
+const SENDERS = { this: CURRENT, 'the latest': buildRelease().binary, 'an old': WITHOUT_HISTORY };
 const VALUE = 'x'.repeat(500_000);
 /** More than the leader keeps in memory, and than the change buffer holds. */
 const MISSED_WRITES = 90;
@@ -19,7 +21,7 @@ const WITNESS = 2;
 const LEADER = 3;
 const options = { timeout: 120_000 };
 
-for (const [name, senders] of Object.entries({ this: CURRENT, 'the released': RELEASED })) {
+for (const [name, senders] of Object.entries(SENDERS)) {
   test(`a server that keeps its files takes the log from ${name} version`, options, async (t) => {
     const ensemble = await start(t, senders, () => ({ 'quoll.purge': false }));
     await ensemble.kill(AWAY);
@@ -30,7 +32,7 @@ for (const [name, senders] of Object.entries({ this: CURRENT, 'the released': RE
   });
 }
 
-test('the released version gets a snapshot, not the history of its peers', options, async (t) => {
+test('an old version gets a snapshot, not the history of its peers', options, async (t) => {
   const ensemble = await start(t, CURRENT, (id) => ({
     // The size of the log then makes no receiver prefer a snapshot.
     ...(id === LEADER && { 'quoll.historyBytes': '64m' }),
@@ -38,7 +40,7 @@ test('the released version gets a snapshot, not the history of its peers', optio
   }));
   await ensemble.kill(AWAY);
   await writeUntilTrimmed(ensemble);
-  await ensemble.start(AWAY, { binary: RELEASED });
+  await ensemble.start(AWAY, { binary: WITHOUT_HISTORY });
   await caughtUp(ensemble);
   assert.equal(snapshotsFetched(ensemble), 1);
 });
@@ -61,7 +63,7 @@ async function start(t, binary, settingsOf) {
   const ensemble = await Ensemble.create('catch-up', {
     size: 3,
     binary,
-    settings: { snapSizeLimitInKb: 2_048, 'quoll.maxFeatureLevel': releasedLevel },
+    settings: { snapSizeLimitInKb: 2_048, 'quoll.maxFeatureLevel': 5 },
     settingsOf: ({ id }) => ({ 'quoll.leaderPriority': id === LEADER ? 2 : 1, ...settingsOf(id) }),
   });
   t.after(() => ensemble.killAll().then(() => ensemble.removeFiles()));

@@ -15,7 +15,7 @@ import {
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { brotliCompressSync } from 'node:zlib';
-import { buildRelease, releasedCommit } from '../lib/builds.mjs';
+import { buildRelease, releasedCommit, releasedLevel } from '../lib/builds.mjs';
 import { fourLetterWord } from '../lib/servers.mjs';
 import { TcpProxy } from '../lib/tcp-proxy.mjs';
 import { eventually } from '../lib/waiting.mjs';
@@ -66,12 +66,22 @@ async function kill(deployment, ports, signal = 'SIGKILL') {
   await deployment.stop(signal);
 }
 
+/** From feature level 6 on, a large write has its own entry kind and segment format. */
+async function writeLargeValue(port, root) {
+  const level = `feature_level\t${releasedLevel}`;
+  await eventually(level, async () => (await fourLetterWord(port, 'mntr')).includes(level), 60_000);
+  const client = await Connection.open(port);
+  assert.equal((await client.create(`${root}/large`, { data: root.padEnd(9_000, root) })).err, 0);
+  await client.closeSession();
+}
+
 /** SIGTERM writes a snapshot. After SIGKILL the second subtree exists in the log only. */
 async function serveTwice(deployment) {
   const sessions = {};
   for (const [root, signal] of Object.entries({ '/snapshot': 'SIGTERM', '/log': 'SIGKILL' })) {
     const ports = await deployment.start();
     sessions[root] = await populate(ports[0], root);
+    await writeLargeValue(ports[0], root);
     await kill(deployment, ports, signal);
   }
   return sessions;
@@ -83,6 +93,7 @@ async function serveArchived(deployment) {
   for (const root of ['/snapshot', '/log']) {
     const [port] = await deployment.start();
     sessions[root] = await populate(port, root);
+    await writeLargeValue(port, root);
     await eventually('the archive is current', async () => {
       const text = await fourLetterWord(port, 'mntr');
       return /archive_lag_seconds\t0(\.0*)?$/m.test(text) && /archive_uploads\t[1-9]/.test(text);

@@ -249,6 +249,14 @@ describe.each(releasedCommits)('release %s', (commit) => {
     });
   }
 
+  if (releasedCommits.indexOf(commit) >= releasedCommits.indexOf('775882bf')) {
+    test.each(['standalone', 'member-1', 'archived'])('%s has a segment of format 2', (name) => {
+      const log = join(restored([name]).dataDirectory(name), 'quoll/log');
+      const segments = readdirSync(log).filter((one) => one.endsWith('.qlog'));
+      expect(segments.map((one) => readFileSync(join(log, one)).readUInt32BE(8))).toContain(2);
+    });
+  }
+
   test.each(layoutNames)('%s: every znode, stat and session is kept', async (layout) => {
     const ports = await restored(layouts[layout]).start();
     for (const port of ports) expect(await syncedTree(port)).toEqual(pinned(`${layout}-tree`));

@@ -48,6 +48,7 @@ const RELEASED_LEVELS = {
   'released-aaaac7ce': 5,
   'released-4634cc03': 5,
   'released-5398134a': 5,
+  'released-775882bf': 6,
 };
 /** A rollback to a release with the current level needs no preparation. */
 const holdOf = (level) => (level === LEVEL ? '' : `quoll.maxFeatureLevel=${level}\n`);
