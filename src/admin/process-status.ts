@@ -21,6 +21,7 @@ import {
 } from '../server/service/state.ts';
 import type { Storage } from '../storage/storage.ts';
 import type { EnsembleActivity } from './activity/activity.ts';
+import { alertConditions } from './alert-conditions.ts';
 import { CorruptFiles } from './corrupt-files.ts';
 import { type Diagnosis, mostUrgent } from './diagnosis.ts';
 import { ensembleStatus } from './ensemble-status.ts';
@@ -176,6 +177,7 @@ export class ProcessStatus implements ServerStatus {
     this.report(() => limits.current());
     this.corruptFiles = new CorruptFiles(clock);
     this.report(() => this.corruptFiles.conditions);
+    this.report(alertConditions(this, clock));
     this.config = config;
     this.clock = clock;
     this.process = process;
@@ -288,6 +290,7 @@ export class ProcessStatus implements ServerStatus {
       isDiskExhausted: disk.isExhausted,
       isDiskStalled: disk.isStalled,
       hasSnapshotFailed: instance.snapshotter.isFailing,
+      treeBytes: instance.replica.state.tree.bytesUsed,
       isTreeFull: instance.replica.state.isFull,
       sequenceCounter: instance.sequences.highest,
       hasMembershipMismatch: instance.hasMembershipMismatch(),

@@ -2,6 +2,7 @@ import { printable } from '../base/printable.ts';
 import type { Clock } from '../io/clock.ts';
 import { isDelay } from '../protocol/use.ts';
 import type { ServerContext } from '../server/context.ts';
+import { nearLimits } from '../server/policy/near-limits.ts';
 import type { Condition } from '../server/service/state.ts';
 import { Identities } from '../state/identities.ts';
 import { aliasesFor } from './metrics/policy.ts';
@@ -10,7 +11,7 @@ import type { ConditionSource, ProcessStatus } from './process-status.ts';
 const CHECK_EVERY_MS = 1_000;
 const NAMED_MAX = 3;
 
-/** Reports which entries of the tenant policy have lately refused or delayed which tenants. */
+/** Reports the policy's entries that are near a limit, or have lately refused or delayed tenants. */
 export function tenantConditions(
   status: ProcessStatus,
   clock: Clock,
@@ -28,18 +29,26 @@ export function tenantConditions(
   };
 }
 
-function conditionsOf({ state, policyMonitor }: ServerContext, revealsNames: boolean): Condition[] {
+function conditionsOf(context: ServerContext, revealsNames: boolean): Condition[] {
+  const { state, policyMonitor } = context;
+  const near = nearLimits(context);
   const current = policyMonitor.current.filter(({ isDryRun }) => !isDryRun);
-  if (state.policy === null || current.length === 0) return [];
+  if (state.policy === null || current.length + near.length === 0) return [];
   // Anyone may read a condition, so it names only what `default` may see.
   const aliases = revealsNames ? null : aliasesFor(state.policy.tenantOf(Identities.none));
   const nameOf = (name: string): string => printable(aliases?.get(name) ?? name);
-  return (['tenant-refused', 'tenant-delayed'] as const).flatMap((code) => {
+  const restrictions = (['tenant-refused', 'tenant-delayed'] as const).flatMap((code) => {
     const texts = current
       .filter(({ reason }) => isDelay(reason) === (code === 'tenant-delayed'))
       .map(({ tenant, entry, reason }) => `${nameOf(tenant)} by ${reason} of ${nameOf(entry)}`);
-    const more = texts.length > NAMED_MAX ? [`${texts.length - NAMED_MAX} more`] : [];
-    const detail = [...texts.slice(0, NAMED_MAX), ...more].join(', ');
-    return texts.length === 0 ? [] : [{ code, detail }];
+    return listing(code, texts);
   });
+  const limits = near.map(({ entry, resource }) => `${resource} of ${nameOf(entry)}`);
+  return [...restrictions, ...listing('tenant-near-limit', limits)];
+}
+
+function listing(code: Condition['code'], texts: readonly string[]): Condition[] {
+  const more = texts.length > NAMED_MAX ? [`${texts.length - NAMED_MAX} more`] : [];
+  const detail = [...texts.slice(0, NAMED_MAX), ...more].join(', ');
+  return texts.length === 0 ? [] : [{ code, detail }];
 }

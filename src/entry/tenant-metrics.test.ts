@@ -50,3 +50,24 @@ it.each([
   expect([...new Set(names)].sort()).toEqual(one.names);
   expect(text).toMatch(/^quoll_policy_refusals\{.*reason="znodes".* 1$/m);
 });
+
+it('notes the limits for which an alert fires, without their hidden names', async () => {
+  const { run, http } = await startHttp();
+  const zk = await superClient(run);
+  const paths = {
+    '/near': { znodes: 5, access: { shop: 'r' } },
+    '/slowed': { znodes: 100, slowFrom: 0.02 },
+    '/far': { znodes: 100 },
+    '/trial': { znodes: 5, dryRun: true },
+  };
+  for (const path of Object.keys(paths)) await zk.createRecursive(`${path}/a/b/c/d`);
+  const tenants = [{ name: 'shop', members: [memberOf('shop')], sessions: 1 }];
+  expect(await (await RawSession.open(run, 'super')).setPolicy({ tenants, paths })).toBe(Err.ok);
+  await (await RawSession.open(run, 'shop')).create('/shop');
+  const note = async () =>
+    (await http.get('status')).json.findings.find(({ code }) => code === 'tenant-near-limit');
+  await expect.poll(note, { timeout: 30_000 }).toMatchObject({
+    severity: 'note',
+    message: expect.stringContaining('(znodes of path#1, znodes of /slowed, sessions of tenant#1)'),
+  });
+});

@@ -118,15 +118,11 @@ export const CLIENTS: Entries = {
     logs: ['connection rejected: the client has seen a later zxid than this server'],
   } satisfies OwnEntry,
   'file-descriptors-low': {
-    severity: 'warning',
-    title: 'the server is near its limit of open files',
-    steps: [
-      'Raise the limit (`ulimit -n`) and restart the server, or find the client that leaks connections with `quoll sessions`.',
-    ],
     clients: 'No change yet. At the limit, new connections are closed.',
-    causes: 'Each connection takes a file descriptor, and over 85 % of them are in use.',
+    causes:
+      'Each connection takes a file descriptor, and over 85 % of them are in use. The server checks once a minute.',
     alerts: ['QuollFileDescriptorsLow'],
-  } satisfies OwnEntry,
+  },
   'io-saturated': {
     clients: SLOWER,
     causes: 'The server is so busy that I/O threads would help it.',
@@ -207,17 +203,12 @@ export const CLIENTS: Entries = {
     see: ['docs/reference/tenant-policy.md#rates-and-fair-shares'],
   },
   'tenant-near-limit': {
-    severity: 'warning',
-    title: 'an entry of the tenant policy is near its limit',
-    steps: [
-      'Run `quoll tenants show`, which names the writers.',
-      'Stop them, delete znodes, or raise the limit with `quoll tenants apply`.',
-    ],
+    steps: ['Stop them, delete znodes, or raise the limit with `quoll tenants apply`.'],
     clients:
       'Beyond `slowFrom`, writes that enlarge the subtree are delayed, and it may be full in an hour. A full subtree also refuses locks.',
     causes: 'The entry has used 80 % of a limit, or has grown beyond its threshold `slowFrom`.',
     alerts: ['QuollTenantNearLimit', 'QuollTenantGrowthSlowed'],
     logs: ['writes delayed because their subtree is near its limit'],
     see: ['docs/operating/tenants.md#slow-down-before-the-limit'],
-  } satisfies OwnEntry,
+  },
 };

@@ -72,9 +72,14 @@ export const DISKS: Entries = {
     steps: [SEE_DISK_FULL],
     clients: 'No change until the disk is full.',
     causes:
-      "Free space is below two thresholds at once: 10 % of the volume, and the size of the server's files plus 1 GiB. The alert also fires below twice the size of the tree plus 256 MiB.",
+      "Free space is below two thresholds at once: 10 % of the volume, and the size of the server's files plus 1 GiB.",
     alerts: ['QuollDiskSpaceLow'],
     see: [SMALL],
+  },
+  'low-snapshot-space': {
+    steps: [SEE_DISK_FULL],
+    causes: 'Free space is below twice the size of the tree plus 256 MiB.',
+    alerts: ['QuollDiskSpaceLow'],
   },
   'fewer-snapshots': {
     severity: 'warning',
@@ -96,7 +101,7 @@ export const DISKS: Entries = {
   'slow-disk': {
     clients: 'Every write that needs this server for its quorum is delayed.',
     causes:
-      'The volume is slow, or other programs load it. The note appears after three log writes in a row that took at least as long as `detail` says. The log also reports each write that exceeds `fsync.warningthresholdms`.',
+      'The volume is slow, or other programs load it. The log also reports each write that exceeds `fsync.warningthresholdms`.',
     alerts: ['QuollSlowFsync'],
     logs: ['slow fsync of the transaction log'],
     see: ['docs/operating/disk-faults.md#slow-disk'],

@@ -2,6 +2,7 @@ import { assert } from '../../base/assert.ts';
 import type { Entry } from '../../paxos/entry.ts';
 import type { HardState } from '../../paxos/hard-state.ts';
 import type { DiskWrite } from '../../paxos/output.ts';
+import { RecentAppends } from './recent-appends.ts';
 
 type Done = (error: Error | null) => void;
 
@@ -47,6 +48,7 @@ export class DiskWriteQueue {
   /** How long the last completed call took. */
   lastTookMs = 0;
   lastEndMs = 0;
+  readonly recentAppends: RecentAppends = new RecentAppends();
   private readonly earlierTookMs = new Float64Array(2);
   /** The start and size of the latest write, or null if it is not an append. */
   private append: AppendReport | null = null;
@@ -182,6 +184,7 @@ export class DiskWriteQueue {
     this.lastTookMs = this.lastEndMs - this.startedMs;
     this.inFlight = 0;
     const { append } = this;
+    if (append !== null) this.recentAppends.record(this.lastTookMs, this.lastEndMs);
     // Start the next write first, so that the disk works while this one's results are processed.
     this.next();
     if (this.isHeld) this.heldSinceMs ??= this.lastEndMs;

@@ -2,6 +2,7 @@ import type { Clock } from '../../io/clock.ts';
 import type { Logger } from '../../io/logger.ts';
 import type { Replica } from '../../replica/replica.ts';
 import type { Condition } from '../../server/service/state.ts';
+import { slowDiskConditions } from './slow-disk.ts';
 
 /** How often an operation that failed on a full disk is retried. */
 export const DISK_FULL_RETRY_MS = 1_000;
@@ -23,8 +24,6 @@ const LONG_STALL_WEIGHT = 10;
 const UNWRITTEN_SHARE_MAX = 0.5;
 /** A shorter write shows only that the followers were faster this time. */
 const SHORT_STALL_MS = 200;
-/** An idle server makes no new measurement, so the last one must expire. */
-const SLOW_MEMORY_MS = 30_000;
 
 /** What a server knows of the voters' disks. */
 export interface VoterDisks {
@@ -107,14 +106,11 @@ export class DiskFaultPolicy {
 
   get conditions(): Condition[] {
     const { clock, replica, slowWriteMs, hasDiskSpace } = this.options;
-    const { fastestRecentMs: tookMs, lastEndMs } = replica.writes;
     const conditions: Condition[] = [];
     if (this.fullDisk === 'quorum') conditions.push({ code: 'quorum-disks-full' });
     if (this.isBlocked && this.awaitsSpace) conditions.push({ code: 'awaiting-disk-space' });
     if (!hasDiskSpace() && this.acceptsWrites) conditions.push({ code: 'reserve-in-use' });
-    if (tookMs >= slowWriteMs && clock.monotonicMs() - lastEndMs < SLOW_MEMORY_MS)
-      conditions.push({ code: 'slow-disk', detail: `${Math.round(tookMs)} ms for a write` });
-    return conditions;
+    return [...conditions, ...slowDiskConditions(replica.writes, slowWriteMs, clock.monotonicMs())];
   }
 
   /** A server that cannot apply would serve increasingly stale reads and no watch events. */

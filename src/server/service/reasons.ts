@@ -106,6 +106,8 @@ export type ReasonCode =
   | 'bootstrap-blocked'
   | 'awaiting-archive'
   | 'archive-objects-hidden'
+  | 'conflicting-peer'
+  | 'data-set-aside'
   | 'duplicate-process'
   | 'voter-without-vote'
   | 'voter-unreachable'
@@ -122,6 +124,7 @@ export type ReasonCode =
   | 'ignored-security-key'
   | 'membership-mismatch'
   | 'low-disk'
+  | 'low-snapshot-space'
   | 'snapshot-failed'
   | 'reserve-in-use'
   | 'awaiting-disk-space'
@@ -131,6 +134,7 @@ export type ReasonCode =
   | 'slow-link'
   | 'slow-peers'
   | 'unsteady-follower'
+  | 'frequent-elections'
   | 'starved-cpu'
   | 'disk-stalled'
   | 'slow-disk'
@@ -156,8 +160,10 @@ export type ReasonCode =
   | 'archive-maintenance-suspended'
   | 'archive-date-in-doubt'
   | 'quota-not-enforced'
+  | 'tenant-near-limit'
   | 'tenant-refused'
   | 'tenant-delayed'
+  | 'file-descriptors-low'
   | 'io-saturated'
   | 'large-reply'
   | 'large-request'
@@ -346,6 +352,17 @@ export const REASONS: Readonly<Record<ReasonCode, ReasonRow>> = {
     advice:
       'To restore them, run "quoll restore URL --hidden --into DATADIR" on each stopped server. To start empty, set quoll.archive.url to another prefix. Run "quoll archive remove URL --hidden --history ID" only if "quoll archive list URL --hidden" shows nothing that you need.',
   },
+  'conflicting-peer': {
+    ...NOTE,
+    message: 'a peer has decided other writes than this server',
+    advice: 'Keep all data directories, and run "quoll explain conflicting-history".',
+  },
+  'data-set-aside': {
+    ...NOTE,
+    message: 'it has set earlier data aside',
+    advice:
+      'When the ensemble is healthy, run "quoll log DIR" on the directory that its log names, and repeat the writes that you need. Only then remove that directory.',
+  },
   'duplicate-process': {
     ...NEEDS_OPERATOR,
     message: 'two processes use the same server id',
@@ -448,6 +465,11 @@ export const REASONS: Readonly<Record<ReasonCode, ReasonRow>> = {
     message: 'little disk space is left',
     advice: FREE_SPACE,
   },
+  'low-snapshot-space': {
+    ...NOTE,
+    message: 'its volume has little space for snapshots',
+    advice: FREE_SPACE,
+  },
   'snapshot-failed': {
     ...WARNING,
     message: 'its last snapshot found no disk space, so the log is not trimmed',
@@ -505,6 +527,12 @@ export const REASONS: Readonly<Record<ReasonCode, ReasonRow>> = {
     isLogged: true,
     message: 'a follower keeps falling silent while another one answers',
     advice: 'Check the named servers for pauses, swapping and packet loss.',
+  },
+  'frequent-elections': {
+    ...NOTE,
+    isLogged: true,
+    message: 'it has been without a leader more than five times in 15 minutes',
+    advice: 'Unless servers were restarted, check for packet loss, CPU throttling and slow disks.',
   },
   'starved-cpu': {
     ...NOTE,
@@ -659,6 +687,13 @@ export const REASONS: Readonly<Record<ReasonCode, ReasonRow>> = {
 
   // Limits that clients share.
   ...limitReasons(),
+  'file-descriptors-low': {
+    ...NOTE,
+    isLogged: true,
+    message: 'it is near its limit of open files',
+    advice:
+      'Raise the limit (ulimit -n) and restart the server, or find the client that leaks connections with "quoll sessions".',
+  },
   'io-saturated': {
     ...NOTE,
     isLogged: true,
@@ -674,6 +709,11 @@ export const REASONS: Readonly<Record<ReasonCode, ReasonRow>> = {
     ...NOTE,
     message: 'a request in the last five minutes was near or above jute.maxbuffer',
     advice: FIND_PATH,
+  },
+  'tenant-near-limit': {
+    ...NOTE,
+    message: 'an entry of the tenant policy is near its limit',
+    advice: 'Run "quoll tenants show", which names the writers.',
   },
   'tenant-refused': {
     ...NOTE,

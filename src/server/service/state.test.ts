@@ -56,7 +56,7 @@ it('adds the values to the constant message', () => {
 });
 
 it.each<[Partial<ServiceFacts>, string[]]>([
-  [{ volume: { totalBytes: 1e9, freeBytes: 1e8 } }, []],
+  [{ volume: { totalBytes: 3e9, freeBytes: 3e8 } }, []],
   [{ volume: { totalBytes: 1e9, freeBytes: 9e7 } }, ['low-disk']],
   [{ volume: { totalBytes: 1e12, freeBytes: 2e9 } }, []],
   [{ volume: { totalBytes: 1e12, freeBytes: 2e9 }, usedBytes: 1e9 }, ['low-disk']],

@@ -4,6 +4,8 @@ import { CLIENT_HANDLING, type ClientHandling, REASONS, type ReasonCode } from '
 const MIB = 2 ** 20;
 const FREE_SHARE_MIN = 0.1;
 const FREE_BYTES_MIN = 2 ** 30;
+/** The alert QuollDiskSpaceLow asks for this much beyond the space for two snapshots. */
+const SNAPSHOT_MARGIN_BYTES = 256 * MIB;
 
 /** Where the process is in its lifecycle. `running` does not imply that there is a leader. */
 export type ServerPhase =
@@ -70,6 +72,7 @@ export interface ServiceFacts extends ReplicationFacts {
   readonly usedBytes: number;
   /** Free space does not show whether the next one fits: a quota or the inodes may be used up. */
   readonly hasSnapshotFailed: boolean;
+  readonly treeBytes: number;
   readonly isTreeFull: boolean;
   /** The highest of any znode. */
   readonly sequenceCounter: number;
@@ -96,6 +99,7 @@ export const HEALTHY: ServiceFacts = {
   volume: null,
   usedBytes: 0,
   hasSnapshotFailed: false,
+  treeBytes: 0,
   isTreeFull: false,
   sequenceCounter: 0,
   hasMembershipMismatch: false,
@@ -177,11 +181,14 @@ function conditionsOf(facts: ServiceFacts): Condition[] {
   ];
 }
 
-function spaceConditions({ volume, usedBytes, isDiskFull }: ServiceFacts): Condition[] {
+function spaceConditions({ volume, usedBytes, treeBytes, isDiskFull }: ServiceFacts): Condition[] {
   if (volume === null || isDiskFull) return [];
   const { freeBytes, totalBytes } = volume;
-  if (freeBytes >= Math.min(FREE_SHARE_MIN * totalBytes, FREE_BYTES_MIN + usedBytes)) return [];
-  return [{ code: 'low-disk', detail: `${Math.floor(freeBytes / MIB)} MiB free` }];
+  const detail = `${Math.floor(freeBytes / MIB)} MiB free`;
+  if (freeBytes < Math.min(FREE_SHARE_MIN * totalBytes, FREE_BYTES_MIN + usedBytes))
+    return [{ code: 'low-disk', detail }];
+  const isTight = freeBytes < 2 * treeBytes + SNAPSHOT_MARGIN_BYTES;
+  return isTight ? [{ code: 'low-snapshot-space', detail }] : [];
 }
 
 function sequenceConditions({ sequenceCounter }: ServiceFacts): Condition[] {

@@ -16,6 +16,7 @@ const FROM_CLIENTS: readonly string[] = [
   'guard-abandoned',
   'quota-not-enforced',
   'tenant-delayed',
+  'tenant-near-limit',
   'tenant-refused',
 ];
 
@@ -64,7 +65,12 @@ function problemsOf(status: ServerStatus): string[] {
   ];
 }
 
-/** Some runs begin with sequence counters that are about to wrap. */
+/**
+ * Some runs begin with sequence counters that are about to wrap. The note on elections counts those
+ * of the last 15 minutes.
+ */
 function isLeftOver({ code }: Reason): boolean {
-  return code !== 'sequence-near-end' && !FROM_CLIENTS.includes(code);
+  return (
+    code !== 'sequence-near-end' && code !== 'frequent-elections' && !FROM_CLIENTS.includes(code)
+  );
 }

@@ -250,5 +250,6 @@ it('a slow disk is named with its latency, until it is fast again', async () => 
   expect(slow?.detail).toMatch(/^\d{3,4} ms for a write$/);
   server.speed.slowness = 1;
   await grow(bench, server, 3);
+  await bench.wait(15);
   expect(reasonsOf(server)).toEqual([]);
 });

@@ -204,8 +204,10 @@ export async function runSlow(seed: number): Promise<void> {
   ensemble.heal();
   await ensemble.pass(BACK_TO_NORMAL_MS);
   assert(!ensemble.isBackedOff, `${what}: the timeouts stay raised`);
-  // That note is about this load's large values, not about the fault.
-  const reasons = ensemble.reasons.filter((code) => code !== 'large-request');
+  // These notes are about this load's large values, and about the last 15 minutes.
+  const reasons = ensemble.reasons.filter(
+    (code) => code !== 'large-request' && code !== 'frequent-elections',
+  );
   assert(reasons.length === 0, `${what}: ${reasons} remains`);
   ensemble.assertSafe();
 }

@@ -1,0 +1,61 @@
+// Notes for the alerts that Prometheus computes from other metrics than `quoll_reason`. They have
+// the alerts' thresholds, so that an operator who is paged finds the cause in `quoll status`.
+import type { Clock } from '../io/clock.ts';
+import type { Condition } from '../server/service/state.ts';
+import type { ConditionSource, ProcessStatus } from './process-status.ts';
+
+const ELECTIONS_MAX = 5;
+const ELECTIONS_WINDOW_MS = 15 * 60_000;
+const DESCRIPTORS_SHARE_MAX = 0.85;
+/** Before Linux 6.2, counting the descriptors takes a listing of all of them. */
+const DESCRIPTORS_EVERY_MS = 60_000;
+
+export function alertConditions(status: ProcessStatus, clock: Clock): ConditionSource {
+  const elections = frequentElections(status, clock);
+  const descriptors = lowDescriptors(status, clock);
+  return () => [...elections(), ...descriptors(), ...divergentData(status)];
+}
+
+function frequentElections(status: ProcessStatus, clock: Clock): ConditionSource {
+  let counted = 0;
+  let latestAtMs: number[] = [];
+  return () => {
+    const nowMs = clock.monotonicMs();
+    const total = status.ensemble?.elections ?? 0;
+    // `srst` and a new replica instance reset the count.
+    if (total < counted) counted = 0;
+    for (; counted < total; counted++) latestAtMs = [nowMs, ...latestAtMs.slice(0, ELECTIONS_MAX)];
+    const oldestAtMs = latestAtMs[ELECTIONS_MAX] ?? Number.NEGATIVE_INFINITY;
+    return nowMs - oldestAtMs < ELECTIONS_WINDOW_MS ? [{ code: 'frequent-elections' }] : [];
+  };
+}
+
+function lowDescriptors(status: ProcessStatus, clock: Clock): ConditionSource {
+  let checkedAtMs = Number.NEGATIVE_INFINITY;
+  let max = -1;
+  let open = -1;
+  return () => {
+    if (clock.monotonicMs() - checkedAtMs >= DESCRIPTORS_EVERY_MS) {
+      checkedAtMs = clock.monotonicMs();
+      // Measuring needs a descriptor itself, so it fails when none is left.
+      max = knownOr(status.maxFileDescriptors(), max);
+      open = knownOr(status.openFileDescriptors(), open);
+    }
+    if (max <= 0 || open <= DESCRIPTORS_SHARE_MAX * max) return [];
+    return [{ code: 'file-descriptors-low', detail: `${open} of ${max} in use` }];
+  };
+}
+
+function knownOr(measured: number, previous: number): number {
+  return measured < 0 ? previous : measured;
+}
+
+function divergentData(status: ProcessStatus): Condition[] {
+  const conditions: Condition[] = [];
+  const servers = status.ensemble?.admission?.()?.conflicts ?? [];
+  // Without a leader, the diagnosis names the conflict.
+  if (servers.length > 0 && status.diagnosis() === null)
+    conditions.push({ code: 'conflicting-peer', servers });
+  if (status.lineage.setAside.length > 0) conditions.push({ code: 'data-set-aside' });
+  return conditions;
+}
