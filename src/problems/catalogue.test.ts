@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { expect, it } from 'vitest';
 import { REASONS } from '../server/service/reasons.ts';
-import { PROBLEMS, problemsNamed } from './catalogue.ts';
+import { EXPLAINED, PROBLEMS, problemsNamed } from './catalogue.ts';
 import { FINDINGS } from './findings.ts';
 import { constantsIn, loggedIn, serverSources } from './logged.test-helper.ts';
 
@@ -132,7 +132,7 @@ it('quotes only messages that the source has', () => {
 
 it('gives each entry a step, and refers only to entries that exist', () => {
   expect(PROBLEMS.filter(({ steps }) => steps.length === 0)).toEqual([]);
-  const named = [...JSON.stringify(PROBLEMS).matchAll(/quoll explain ([\w-]+)/g)];
+  const named = [...JSON.stringify(EXPLAINED).matchAll(/quoll explain ([\w-]+)/g)];
   expect(named.length).toBeGreaterThan(0);
   expect(named.filter(([, name = '']) => problemsNamed(name).length === 0)).toEqual([]);
 });

@@ -1,5 +1,6 @@
 import { type ClientHandling, REASONS, type ReasonRow } from '../server/service/reasons.ts';
 import { ARCHIVE } from './entries/archive.ts';
+import { CLIENT_ERRORS } from './entries/client-errors.ts';
 import { CLIENTS } from './entries/clients.ts';
 import { CONNECTIONS } from './entries/connections.ts';
 import { DISKS } from './entries/disks.ts';
@@ -11,6 +12,7 @@ import { SECURITY } from './entries/security.ts';
 import { MIGRATION, STARTUP } from './entries/startup.ts';
 import { FINDINGS } from './findings.ts';
 import { keyOf, keysOf } from './names.ts';
+import { entryOfPasted } from './pasted.ts';
 import {
   type Entries,
   type Problem,
@@ -84,12 +86,19 @@ export const SECTIONS: readonly CatalogueSection[] = Object.entries(ENTRIES).map
 
 export const PROBLEMS: readonly Problem[] = SECTIONS.flatMap(({ problems }) => problems);
 
+/** Also those that only `quoll explain` has. */
+export const EXPLAINED: readonly Problem[] = [
+  ...PROBLEMS,
+  ...Object.entries(CLIENT_ERRORS).map(problemOf),
+];
+
 const DETAILS: Entries = Object.assign({}, ...Object.values(ENTRIES));
 
-/** The problem with this code or keyword, or those that the alert of this name reports. */
+/** The problem with this code, keyword or client's error, or those that the alert of this name reports. */
 export function problemsNamed(name: string): Problem[] {
-  const matches = keysOf(name).map((wanted) =>
-    PROBLEMS.filter(({ code, alerts }) =>
+  const keys = [keyOf(name), keyOf(entryOfPasted(name) ?? ''), ...keysOf(name)];
+  const matches = keys.map((wanted) =>
+    EXPLAINED.filter(({ code, alerts }) =>
       [code, ...alerts, ...(DETAILS[code]?.keywords ?? [])].some((one) => keyOf(one) === wanted),
     ),
   );

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { PROBLEMS, problemsNamed } from './catalogue.ts';
+import { EXPLAINED, problemsNamed } from './catalogue.ts';
 import { keyOf, keysOf } from './names.ts';
 
 it.each([
@@ -23,5 +23,5 @@ it.each([
 });
 
 it('finds only its own entry for each code', () => {
-  for (const problem of PROBLEMS) expect(problemsNamed(problem.code)).toEqual([problem]);
+  for (const problem of EXPLAINED) expect(problemsNamed(problem.code)).toEqual([problem]);
 });

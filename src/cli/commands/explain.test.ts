@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import type { Command } from 'commander';
 import { expect, it } from 'vitest';
-import { PROBLEMS } from '../../problems/catalogue.ts';
+import { EXPLAINED } from '../../problems/catalogue.ts';
 import { createProgram } from '../program.ts';
 import { runWithStdio } from '../stdio.test-helper.ts';
 import { Kept } from '../terminal.test-helper.ts';
@@ -51,7 +51,7 @@ it.each([
 
 it('lists all codes without an argument', async () => {
   const lines = (await explain()).out.trimEnd().split('\n').slice(1);
-  expect(lines.map((line) => line.split(' ')[0])).toEqual(PROBLEMS.map(({ code }) => code));
+  expect(lines.map((line) => line.split(' ')[0])).toEqual(EXPLAINED.map(({ code }) => code));
 });
 
 it.each([
@@ -66,7 +66,7 @@ it.each([
   });
 });
 
-const texts = PROBLEMS.flatMap(({ steps, clients, causes }) => [...steps, clients, causes]);
+const texts = EXPLAINED.flatMap(({ steps, clients, causes }) => [...steps, clients, causes]);
 const named = (pattern: RegExp): string[] => {
   const names = texts.flatMap((text) => [...text.matchAll(pattern)].map(([name]) => name));
   expect(names.length).toBeGreaterThan(2);

@@ -27,13 +27,13 @@ export function registerExplain(program: Command, { terminal }: CommandContext):
     .addHelpText('after', HELP)
     .action(async (name: string | undefined, { json }: { json?: boolean }) => {
       const catalogue = await import('../../entry/problems.ts');
-      const problems = name === undefined ? catalogue.PROBLEMS : catalogue.problemsNamed(name);
+      const problems = name === undefined ? catalogue.EXPLAINED : catalogue.problemsNamed(name);
       if (name !== undefined && problems.length === 0)
         throw unknownName(name, catalogue.problemsMentioning(name));
       const width = Math.min(terminal.outColumns?.() || WIDTH_MAX, WIDTH_MAX);
       if (json) printJson(terminal, { problems });
       else if (name === undefined) terminal.out(listText(problems));
-      else terminal.out(entriesText(problems, width));
+      else terminal.out(entriesText(problems, catalogue.PROBLEMS, width));
     });
 }
 
@@ -52,15 +52,24 @@ function listText(problems: readonly Problem[]): string {
 }
 
 /** The steps of one problem can harm a server that has another, so the reader must choose first. */
-function entriesText(problems: readonly Problem[], width: number): string {
-  const entries = problems.map((problem) => problemText(problem, width));
+function entriesText(
+  problems: readonly Problem[],
+  inManual: readonly Problem[],
+  width: number,
+): string {
+  const entries = problems.map((problem) =>
+    problemText(problem, inManual.includes(problem), width),
+  );
   if (problems.length === 1) return entries.join('');
   const codes = problems.map(({ code }) => code).join(', ');
   const choice = `This alert stands for several problems: ${codes}. Run "quoll status" to see which of them you have, and follow only its steps.`;
   return [`${wrapped(choice, '', width).trimEnd()}\n`, ...entries].join('\n');
 }
 
-function problemText(problem: Problem, width: number): string {
+function problemText(problem: Problem, isInManual: boolean, width: number): string {
+  const heading = `${problem.code} (${problem.severity}): ${problem.title}\n`;
+  if (problem.steps.length === 0) return heading;
+  const ownPage = isInManual ? [`docs/reference/problems.md#${problem.code}`] : [];
   const paragraph = (text: string, indent: string): string =>
     wrapped(text, indent, width).trimEnd();
   const steps = problem.steps.map((step, i) => `  ${i + 1}. ${paragraph(step, '     ').trim()}`);
@@ -72,10 +81,10 @@ function problemText(problem: Problem, width: number): string {
     'Likely causes': [paragraph(problem.causes, '  ')],
     Alerts: lines(problem.alerts),
     'Log messages': lines(problem.logs),
-    Manual: lines([`docs/reference/problems.md#${problem.code}`, ...problem.see]),
+    Manual: lines([...ownPage, ...problem.see]),
   };
   const body = Object.entries(parts)
     .filter(([, part]) => part.length > 0)
     .map(([title, part]) => `\n${title}:\n${part.join('\n')}\n`);
-  return `${problem.code} (${problem.severity}): ${problem.title}\n${body.join('')}`;
+  return `${heading}${body.join('')}`;
 }

@@ -22,6 +22,12 @@ const NAMES = new Map<number, string>([
   [Err.sessionMoved, 'Session moved'],
   [Err.reconfigDisabled, 'Reconfig is disabled'],
   [Err.systemError, 'SystemError'],
+  [Err.dataInconsistency, 'DataInconsistency'],
+  [Err.unknownSession, 'Unknown session'],
+  [Err.apiError, 'APIError'],
+  [Err.invalidCallback, 'Invalid callback'],
+  [Err.ephemeralOnLocalSession, 'Ephemeral node on local session'],
+  [Err.requestTimeout, 'RequestTimeout'],
 ]);
 
 /** The message of Java's KeeperException. */

@@ -49,13 +49,14 @@ export const CLIENTS: Entries = {
   'session-expired': {
     severity: 'warning',
     title: 'a client gets SessionExpired',
-    keywords: ['session has been expired by the server', 'expired'],
+    keywords: ['expired'],
     steps: [
       "Search the logs of all servers for the session id, in hexadecimal. The client's last server adds the fields `from`, `ended` and, if it had a part in the end, `reason`. Use the newest such line.",
       '`silent`: the client was paused, or its host or network failed. Look for garbage collection, swapping or CPU throttling there, or raise its session timeout, up to `maxSessionTimeout`.',
       '`closed by the client`, without a `reason`: the client crashed or exited, or it or a proxy closed the connection and it could not reconnect. Read its log.',
       'With a `reason`: the server delayed or disconnected the client, which reached no other server in time. Run `quoll status`, and check that the client lists all servers.',
-      "No line has `ended`: the client's server crashed, or is still cut off. No line at all: the data was restored or reset, or the client reached another ensemble.",
+      "No line has `ended`: the client's server crashed, or is still cut off.",
+      'No line at all: the client reached no working server within its session timeout, as during a loss of the quorum, and gave up the session itself. Search the logs of that time for `no leader` and `no quorum`. Less often, the data was restored or reset, or the client reached another ensemble.',
     ],
     clients: 'Their ephemeral znodes and watches are gone, and they need a new session.',
     causes:
@@ -71,11 +72,12 @@ export const CLIENTS: Entries = {
   'no-auth': {
     severity: 'warning',
     title: 'a client gets NoAuth',
-    keywords: ['not authenticated', 'Insufficient permission'],
     steps: [
-      "Compare the client's identity in `quoll sessions` with `quoll acl PATH`. For a create or delete, the parent's ACL counts. The super user can read any ACL.",
+      "Compare the client's identity in `quoll sessions` with `quoll acl PATH`. For a create or delete, the parent's ACL counts.",
       'If the identity is missing, the client has not logged in, or the log has `client authentication failed`. A wrong digest password logs nothing: the user name matches, but the hash does not.',
-      'If the ACL lacks the identity or the permission, change it with `quoll acl`.',
+      'If the ACL lacks the identity or the permission, change it with `quoll acl`, logged in as a user with the admin permission, or as the super user.',
+      'If that password is lost, or `quoll acl` is refused too, set `DigestAuthenticationProvider.superDigest` to `super:HASH` in the zoo.cfg of one follower, and restart only that server. `printf super:PASSWORD | openssl dgst -sha1 -binary | base64` prints HASH.',
+      'Then run `quoll acl PATH --add digest:USER:NEW_PASSWORD:cdrwa --server FOLLOWER --auth digest:super:PASSWORD`, with `--recursive` for a subtree. Remove the setting afterwards, and restart the follower.',
       'If the ACL allows the request, search the log for `request refused by the tenant policy`.',
     ],
     clients: 'The request fails.',

@@ -69,10 +69,10 @@ export const SECURITY: Entries = {
   'authentication-failed': {
     severity: 'warning',
     title: 'a client or peer cannot authenticate',
-    steps: ['Read the field `reason`, and correct the credentials.'],
+    steps: ["Read the field `reason` in the server's log, and correct the credentials."],
     clients: 'Their authentication fails.',
     causes:
-      'The credentials are wrong. For Kerberos, the usual causes are an outdated keytab, a ticket for another host name, and clock skew.',
+      'The credentials are wrong, the server lacks their scheme, or it requires a login that the client has not sent. For Kerberos, the usual causes are an outdated keytab, a ticket for another host name, and clock skew.',
     logs: ['client authentication failed', 'quorum authentication failed'],
     see: [SASL, 'docs/operating/security.md#sasl-between-servers'],
   } satisfies OwnEntry,

@@ -1,0 +1,117 @@
+import { readFileSync } from 'node:fs';
+import { expect, it } from 'vitest';
+import { errorOf } from '../../client/errors.ts';
+import { problemsNamed } from '../../problems/catalogue.ts';
+import { ERROR_CODES } from '../../problems/error-codes.ts';
+import { Err } from '../../protocol/constants.ts';
+import { ensembleOf } from '../../test-kit/ensemble.test-helper.ts';
+import { digestOf } from '../../test-kit/running-server.test-helper.ts';
+import { failureText } from '../shell/errors.ts';
+import { runWithStdio } from '../stdio.test-helper.ts';
+
+/** Each code, then its texts in the Java and C clients of ZooKeeper 3.8, kazoo and go-zookeeper. */
+const RECORDED = readFileSync(
+  new URL('../../problems/testdata/client-errors.tsv', import.meta.url),
+  'utf8',
+)
+  .split('\n')
+  .map((line) => line.split('\t'));
+const PREFIX =
+  '2026-03-01 10:00:00,123 [myid:] - WARN [main-SendThread(zk1:2181):ClientCnxn@1290] - ';
+const RECONNECT =
+  'Session 0x1f for server zk1/10.0.0.1:2181, Closing socket connection. Attempting reconnect except it is a SessionExpiredException.';
+
+const entryOf = (text: string): string =>
+  problemsNamed(text)
+    .map(({ code }) => code)
+    .join();
+const explain = async (text: string) => (await runWithStdio(['explain', text])).out;
+
+it.each(Object.entries(ERROR_CODES))('knows %s as each client prints it', (name, [entry]) => {
+  const code = Err[name];
+  const [number, ...recorded] = RECORDED.find(([first]) => first === `${code}`);
+  const own = errorOf({ code, operation: 'delete', path: '/NoAuth/lagging' });
+  const texts = [
+    ...recorded,
+    `unknown error: ${code}`,
+    `${own}`,
+    `error: ${own.message}`,
+    JSON.stringify({ error: own.message }),
+    failureText(own),
+  ];
+  const pasted = [
+    number,
+    ...texts,
+    ...texts.map((text) => `${PREFIX}${text}\n\tat a.B.c(B.java:1)`),
+  ];
+  expect(pasted.filter((text) => entryOf(text) !== entry)).toEqual([]);
+});
+
+it.each([
+  [RECONNECT, 'connection-loss'],
+  [`${RECONNECT}\njava.io.IOException: Packet len 1200020 is out of range!`, 'large-reply'],
+  [
+    'Client session timed out, have not heard from server in 4001ms for session id 0x1f',
+    'connection-loss',
+  ],
+  [
+    'Unable to read additional data from server sessionid 0x1f, likely server has closed socket',
+    'connection-loss',
+  ],
+  ['Unable to resolve address: zk1/<unresolved>:2181', 'connection-loss'],
+  ['java.net.ConnectException: Connection refused', 'connection-loss'],
+  ['Unable to reconnect to ZooKeeper service, session 0x1f has expired', 'session-expired'],
+  ['SASL authentication with Zookeeper Quorum member failed.', 'authentication-failed'],
+  [
+    'SASL config status: Will not attempt to authenticate using SASL (unknown error)',
+    'client-connected',
+  ],
+  ['An exception was thrown while closing send thread for session 0x1f.', 'client-closed'],
+  ['org.apache.curator.CuratorConnectionLossException', 'connection-loss'],
+  ['State change: SUSPENDED', 'connection-loss'],
+  ['State change: LOST', 'session-expired'],
+  [
+    'Session timeout has elapsed while SUSPENDED. Injecting a session expiration.',
+    'session-expired',
+  ],
+  ['Background operation retry gave up', 'connection-loss'],
+  ['Background exception was not retry-able or retry gave up\nKeeperErrorCode = NoAuth', 'no-auth'],
+  ['kazoo.exceptions.RolledBackError', 'runtime-inconsistency'],
+  ['zk: connection closed', 'connection-loss'],
+  ['the CPU is throttled', ''],
+  ['the data directory is not empty', ''],
+])('reads the log line "%s" as "%s"', (line, entry) => {
+  expect([entryOf(line), entryOf(PREFIX + line)]).toEqual([entry, entry]);
+});
+
+it('gives an ordinary error one sentence, and lists the causes of an ambiguous one', async () => {
+  expect(await explain('-110')).toBe('node-exists (note): a znode with this path already exists\n');
+  expect(await explain('QuotaExceeded')).toContain("A hard quota, a tenant's limit, a full tree");
+});
+
+it('names an outage first for a session that no log has', async () => {
+  expect(await explain('SessionExpired')).toMatch(/No line at all.*quorum.*restored/s);
+});
+
+it('the advice for a lost ACL password works with one restarted follower', async () => {
+  const ensemble = await ensembleOf();
+  const [follower, other] = await ensemble.followers();
+  const at = (id: number): string => `127.0.0.1:${ensemble.run(id).server.port}`;
+  const quoll = async (line: string) => (await runWithStdio(line.split(' '))).code;
+  await quoll(`create /app --server ${at(other)}`);
+  expect(await quoll(`acl /app --set digest:app:lost:cdrwa --server ${at(other)}`)).toBe(0);
+
+  const steps = problemsNamed('NoAuth')[0].steps.join();
+  const repair = /`quoll (acl PATH --add.*?)`/
+    .exec(steps)[1]
+    .replace('PATH', '/app')
+    .replace('FOLLOWER', at(follower));
+  expect(await quoll(repair)).toBe(1);
+  const [, key] = /`(\S+)` to `super:HASH`/.exec(steps);
+  const setting = `${key}=${digestOf('super', 'PASSWORD')}`;
+  await ensemble.stopServer(follower);
+  await ensemble.startServer(follower, [...ensemble.lines, setting]);
+  await ensemble.run(follower).server.serving();
+  expect(await quoll(repair)).toBe(0);
+  expect(await quoll(`set /app new --server ${at(other)} --auth digest:USER:NEW_PASSWORD`)).toBe(0);
+});
