@@ -94,6 +94,7 @@ export function createContext(options: ContextOptions): ServerContext {
     audit: options.audit ?? null,
     subscriptions: history ? new Subscriptions(history, replica.clock, replica.turn) : null,
     onRequest: null,
+    readSampler: null,
     pollPolicy: null,
     pollUse: null,
     traffic: new TrafficStats(),

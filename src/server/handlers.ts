@@ -3,6 +3,7 @@ import { Err } from '../protocol/constants.ts';
 import type { Caller } from './caller.ts';
 import { LARGE_REPLY_BYTES_MIN } from './large-messages.ts';
 import { noteLargeRead } from './note-large.ts';
+import { sampleRead } from './read-sampling.ts';
 import { setWatches } from './watch-restore.ts';
 
 /** Executes a request whose header has been read. It yields exactly one reply, now or on apply. */
@@ -20,6 +21,7 @@ export function replyWith(query: ReadHandler): Handler {
     caller.replies.end(xid, caller.context.state.zxid, code);
     if (caller.replies.lastBytes >= LARGE_REPLY_BYTES_MIN)
       noteLargeRead(caller, opcode, reader, from);
+    if (caller.context.readSampler !== null) sampleRead(caller, opcode, reader, from);
   };
 }
 

@@ -100,6 +100,8 @@ export interface Services {
   readonly disconnectedReaders: DisconnectedReaders | null;
   /** Set while requests are sampled. It must not move the reader, which is at the body. */
   onRequest?: ((opcode: number, reader: Reader, caller: object) => void) | null;
+  /** Set with `onRequest`. */
+  readSampler: ReadSampler | null;
   /** What a policy would do to the clients of all servers. Set when the client port opens. */
   pollPolicy?: ((policy: Policy) => Promise<PolicyPoll>) | null;
   /** The record of use of all servers. Set with `pollPolicy`. */
@@ -132,4 +134,11 @@ export interface PortServices<C> extends Services {
     connection: C,
     traceMask?: bigint,
   ): string | Generator<string, void, void> | null | undefined;
+}
+
+/** Takes samples of reads after their replies, whose sizes are known only then. */
+export interface ReadSampler {
+  /** How many reads this one stands for; 0 if it is skipped. */
+  weigh(replyBytes: number): number;
+  add(caller: object, path: Uint8Array | null, weight: number, bodyBytes: number): void;
 }

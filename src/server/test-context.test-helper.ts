@@ -57,6 +57,7 @@ export function createServerContext(
   return {
     replica,
     state: replica.state,
+    readSampler: null,
     limits: {
       frameBytesMax,
       minSessionTimeoutMs: 2_000,

@@ -6,8 +6,8 @@ import type { Connection } from '../../server/connection.ts';
 import type { ServerContext } from '../../server/context.ts';
 import {
   addLoad,
-  busiestFirst,
   type ClientLoad,
+  mostLoaded,
   noLoad,
   type ServerLoad,
   type SessionClient,
@@ -59,12 +59,12 @@ function* clientLoads({ totals }: SampleWindow): Work<ClientLoad[]> {
     const group = groupOf(caller.tenant?.name ?? null, identityOf(caller), caller.remoteAddress);
     addLoad(group, { ...total, sessions, watches: caller.watched.size });
   }
-  const all = [...groups.values()].sort(busiestFirst);
+  const all = [...groups.values()];
+  const kept = new Set(mostLoaded(all, CLIENT_ROWS_MAX));
+  const others = all.filter((one) => !kept.has(one));
   groups.clear();
-  yield* each(all.splice(CLIENT_ROWS_MAX), 1, (one) =>
-    addLoad(groupOf(one.tenant, OTHERS, OTHERS), one),
-  );
-  return [...all, ...groups.values()];
+  yield* each(others, 1, (one) => addLoad(groupOf(one.tenant, OTHERS, OTHERS), one));
+  return [...kept, ...groups.values()];
 }
 
 function* subtreeLoads(
@@ -99,9 +99,8 @@ function* subtreeLoads(
       yield SUBTREE_DEPTH * CLIENT_COST + stride / WATCHES_SKIPPED_PER_UNIT;
     }
   }
-  return Array.from(rows.values(), ({ load }) => load)
-    .sort(busiestFirst)
-    .slice(0, SUBTREE_ROWS_MAX);
+  const loads = Array.from(rows.values(), ({ load }) => load);
+  return mostLoaded(loads, SUBTREE_ROWS_MAX);
 }
 
 function subtreesOf(path: string): string[] {

@@ -19,7 +19,7 @@ export interface ClientLoad extends LoadFigures {
   readonly address: string;
 }
 
-/** Estimated from samples. `bytesOut` counts only the data of getData. */
+/** Estimated from samples. `bytesOut` counts the replies to reads. */
 export interface SubtreeLoad extends LoadFigures {
   readonly tenant: string | null;
   readonly path: string;
@@ -94,10 +94,19 @@ export function addLoad(total: LoadFigures, part: LoadFigures): void {
   total.bytesOut += part.bytesOut;
 }
 
-export function busiestFirst(a: LoadFigures, b: LoadFigures): number {
+function busiestFirst(a: LoadFigures, b: LoadFigures): number {
   return (
     b.reads + b.writes - a.reads - a.writes || b.watches - a.watches || b.sessions - a.sessions
   );
+}
+
+/** Up to `limit` rows, the busiest first. Half of them are chosen by their bytes. */
+export function mostLoaded<T extends LoadFigures>(rows: readonly T[], limit: number): T[] {
+  const busiest = rows.toSorted(busiestFirst);
+  const heaviest = busiest.toSorted((a, b) => b.bytesIn + b.bytesOut - a.bytesIn - a.bytesOut);
+  const chosen = new Set(heaviest.slice(0, Math.floor(limit / 2)));
+  for (const row of busiest) if (chosen.size < limit) chosen.add(row);
+  return busiest.filter((row) => chosen.has(row));
 }
 
 export function summarize(load: ServerLoad & Coverage, limit: number): Top {
@@ -110,7 +119,7 @@ export function summarize(load: ServerLoad & Coverage, limit: number): Top {
       rows.set(name, row);
       addLoad(row, part);
     }
-    return [...rows.values()].sort(busiestFirst).slice(0, limit);
+    return mostLoaded([...rows.values()], limit);
   };
   return {
     servers: load.servers,

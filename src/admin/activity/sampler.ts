@@ -1,17 +1,17 @@
-import type { Reader } from '../../base/reader.ts';
 import { utf8Decode } from '../../base/utf8.ts';
 import { sleep } from '../../io/clock.ts';
 import { Op } from '../../protocol/constants.ts';
 import { traitsOf } from '../../protocol/traits.ts';
 import type { Connection } from '../../server/connection.ts';
 import type { ServerContext } from '../../server/context.ts';
+import { peekPath } from '../../server/read-sampling.ts';
 import { type LoadFigures, noLoad } from './report.ts';
 
 const WINDOW_MS = 1_000;
 /** The sampling rate halves after this many samples, so cost grows with the log of the load. */
 const SAMPLES_PER_RATE = 256;
 const PATH_BYTES_MAX = 1_024;
-const MULTI_HEADER_BYTES = 9;
+const LENGTH_BYTES = 4;
 /** The length, xid and opcode before a request's body. */
 const HEADER_BYTES = 12;
 
@@ -37,9 +37,19 @@ export async function sampleRequests(context: ServerContext): Promise<SampleWind
   const totals = new Map<Connection, LoadFigures>();
   const samples: RequestSample[] = [];
   for (const one of context.connections) totals.set(one, { ...noLoad(), bytesOut: -one.sentBytes });
-  let count = 0;
-  let weight = 1;
-  let skip = 0;
+  const rates = new SamplingRates();
+  const keep = (path: Uint8Array | null, sample: Omit<RequestSample, 'path'>): void => {
+    if (path !== null && path.length <= PATH_BYTES_MAX)
+      samples.push({ ...sample, path: utf8Decode(path, 0, path.length) });
+  };
+  context.readSampler = {
+    weigh: (replyBytes) => rates.weigh(replyBytes),
+    add(from, path, weight, bodyBytes) {
+      const caller = from as Connection;
+      const bytesOut = LENGTH_BYTES + caller.replies.lastBytes;
+      keep(path, { caller, isRead: true, weight, bytesIn: HEADER_BYTES + bodyBytes, bytesOut });
+    },
+  };
   context.onRequest = (opcode, reader, from) => {
     // Every caller is a connection.
     const caller = from as Connection;
@@ -53,29 +63,38 @@ export async function sampleRequests(context: ServerContext): Promise<SampleWind
     total.bytesIn += bytesIn;
     if (traits?.kind === 'write') total.writes++;
     else if (traits?.kind !== 'auth' && opcode !== Op.ping) total.reads++;
-    if (skip-- > 0) return;
-    const path = traits?.access === 'acl' && opcode !== Op.reconfig && peekPath(opcode, reader);
-    if (path) {
-      const row = opcode === Op.getData ? context.state.find(path, 0, path.length) : 0;
-      const bytesOut = row === 0 ? 0 : Math.max(context.state.tree.dataLength(row), 0);
-      const text = utf8Decode(path, 0, path.length);
-      const isRead = traits?.kind === 'read';
-      samples.push({ caller, path: text, isRead, weight, bytesIn, bytesOut });
-    }
-    if (++count % SAMPLES_PER_RATE === 0) weight *= 2;
-    // A fixed stride could fall in step with a client's loop.
-    skip = Math.floor(Math.random() * (2 * weight - 1));
+    if (traits?.kind !== 'write' || traits.access !== 'acl' || opcode === Op.reconfig) return;
+    const weight = rates.weigh(bytesIn);
+    if (weight === 0) return;
+    // A multi counts for its first path.
+    keep(peekPath(opcode, reader, reader.at), {
+      caller,
+      isRead: false,
+      weight,
+      bytesIn,
+      bytesOut: 0,
+    });
   };
   await sleep(clock, WINDOW_MS);
   context.onRequest = null;
+  context.readSampler = null;
   for (const [caller, total] of totals) total.bytesOut += caller.sentBytes;
   return { totals, samples };
 }
 
-/** A multi counts for its first path. The request has not been validated yet. */
-function peekPath(opcode: number, { bytes, view, at, end }: Reader): Uint8Array | null {
-  const from = at + 4 + (opcode === Op.multi || opcode === Op.multiRead ? MULTI_HEADER_BYTES : 0);
-  const length = from > end ? 0 : view.getInt32(from - 4);
-  if (length <= 0 || length > PATH_BYTES_MAX || from + length > end) return null;
-  return bytes.subarray(from, from + length);
+/** Each class of sizes has its own rate, so that many small messages do not hide a few large ones. */
+class SamplingRates {
+  /** A class spans a factor of 16. */
+  private readonly classes = Array.from({ length: 9 }, () => ({ count: 0, weight: 1, skip: 0 }));
+
+  /** How many messages of its class this one stands for; 0 if it is skipped. */
+  weigh(bytes: number): number {
+    const rate = this.classes[Math.clz32(bytes) >> 2];
+    if (rate === undefined || rate.skip-- > 0) return 0;
+    const { weight } = rate;
+    if (++rate.count % SAMPLES_PER_RATE === 0) rate.weight *= 2;
+    // A fixed stride could fall in step with a client's loop.
+    rate.skip = Math.floor(Math.random() * (2 * rate.weight - 1));
+    return weight;
+  }
 }

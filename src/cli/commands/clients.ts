@@ -5,6 +5,7 @@ import {
   DIMENSIONS,
   type Dimension,
   type LoadRow,
+  mostLoaded,
   type SessionRow,
 } from '../../admin/activity/report.ts';
 import { printable } from '../../base/printable.ts';
@@ -65,7 +66,7 @@ export function registerTop(program: Command, { terminal, setExitCode }: Command
         const top = await client.send({ command: 'top' });
         const { servers, missing } = top;
         const tables = (args.by === undefined ? DIMENSIONS : [args.by]).map(
-          (name) => [name, top[name].slice(0, args.limit)] as const,
+          (name) => [name, mostLoaded(top[name], args.limit)] as const,
         );
         const texts = tables.filter(([, rows]) => rows.length > 0).map(loadTable);
         const restrictions =

@@ -30,6 +30,8 @@ const PLAIN_READS: Readonly<Record<number, PlainRead>> = {
 /** Keeper's reads against one state of the tree, within one limit. */
 export class ReadBatchExecutor {
   readonly listings: KeeperListings;
+  /** The read with the largest result so far. */
+  largest: { readonly path: Uint8Array; readonly bytes: number } | null = null;
   private readonly caller: Caller;
   private readonly readCaller: ReadCaller;
   private readonly out: Writer;
@@ -55,6 +57,8 @@ export class ReadBatchExecutor {
     const bodyAt = out.at;
     const visited = listings.descendantsVisited;
     const code = this.run(read);
+    const bytes = out.at - bodyAt;
+    if (bytes > (this.largest?.bytes ?? -1)) this.largest = { path: read.path, bytes };
     // The request's own token covers its first read.
     const tokens = Number(this.hasRead) + listings.descendantsVisited - visited;
     this.caller.meter?.charge('reads', tokens);

@@ -5,6 +5,7 @@ import { Err, Op } from '../../protocol/constants.ts';
 import { writeMultiEnd } from '../../state/multi.ts';
 import type { ReadCaller } from '../../state/state-reader.ts';
 import type { Caller } from '../caller.ts';
+import { sampleKeeperRead } from '../read-sampling.ts';
 import type { SlicedRead } from './large-reads.ts';
 import { ReadBatchExecutor } from './read-batch-executor.ts';
 import { decodeReads, type Read } from './read-request.ts';
@@ -30,6 +31,7 @@ export class KeeperSlicedRead implements SlicedRead {
   private reads: Iterator<Read, void>;
   private chunks: Uint8Array[] = [];
   private isAtomic = false;
+  private largest: ReadBatchExecutor['largest'] = null;
 
   constructor(caller: Caller, xid: number, opcode: number, body: Uint8Array) {
     this.caller = caller;
@@ -72,6 +74,7 @@ export class KeeperSlicedRead implements SlicedRead {
     else onSent();
     const bodyBytes = code === Err.ok ? this.replyBytes : 0;
     caller.replies.endShared(this.xid, caller.context.state.zxid, code, bodyBytes);
+    sampleKeeperRead(caller, this.largest?.path ?? null, this.body.length);
     return true;
   }
 
@@ -79,10 +82,12 @@ export class KeeperSlicedRead implements SlicedRead {
   private runSlice(): number | null {
     const out = new Writer(CONNECTION_BYTES_PER_TURN);
     const batch = new ReadBatchExecutor(this.caller, this.readCaller, out, this.sliceBytesMax);
+    batch.largest = this.largest;
     try {
       for (let next = this.reads.next(); !next.done; next = this.reads.next()) {
         if (!this.isAtomic && needsOneState(next.value)) return this.restartAtomically();
         const code = batch.add(next.value, this.opcode);
+        this.largest = batch.largest;
         if (batch.listings.isOverLimit) this.logTooLarge();
         if (code !== Err.ok) return code;
         if (this.isAtomic || batch.listings.spentBytes < CONNECTION_BYTES_PER_TURN) continue;
