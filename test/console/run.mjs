@@ -198,6 +198,10 @@ test('ranks the busiest and the largest paths', async () => {
   await see('/jobs', top('Most children'));
   await see('/jobs', card('Most memory'));
   await screenshot('paths', 'dark');
+  await zk.create('/unreadable', '', { acl: [{ perms: 31, scheme: 'digest', id: 'a:b' }] });
+  await button('Scan again').click();
+  await see('/unreadable', card('Most memory'));
+  await zk.delete('/unreadable');
 });
 
 editingTests();

@@ -395,6 +395,8 @@ export interface Largest {
   /** Subtrees and the ephemerals of sessions, estimated from a sample. */
   byMemory: { path: string; memoryBytes: number }[];
   bySession: { id: string; memoryBytes: number }[];
+  /** The znodes that the caller can find but not read, with the first few paths. */
+  unreadable: { count: number; paths: string[] };
   /** True if the scan stopped early. */
   truncated: boolean;
 }

@@ -154,7 +154,8 @@ export class AuthorizedTreeView {
     return tenant.may(perms, writer.bytes, 0, writer.at);
   }
 
-  private aclAllows(row: Row): boolean {
+  /** Whether its ACL lets the caller read the znode. The tenant policy may still forbid that. */
+  aclAllows(row: Row): boolean {
     const id = this.tree.acl(row);
     const known = this.readable.get(id);
     if (known !== undefined) return known;

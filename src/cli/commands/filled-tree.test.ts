@@ -74,3 +74,18 @@ it('the console reveals neither the size nor the owner of an unreadable znode', 
   expect(byMemory[0]?.memoryBytes ?? 0).toBeLessThan(100_000);
   expect(bySession).toEqual([]);
 });
+
+it('the console names the same unreadable subtrees as du --memory, and nothing inside', async () => {
+  const { run, http } = await startHttp();
+  const zk = await superClient(run);
+  for (const path of ['/secret', '/secret/inner']) await zk.create(path, '', { acl: [ownerOf(1)] });
+  const { err } = await runWithStdio([
+    'du',
+    '--memory',
+    '--server',
+    `127.0.0.1:${run.server.port}`,
+  ]);
+  expect(err).toContain('1 of the znodes, such as /secret.');
+  expect((await http.get('largest')).json.unreadable).toEqual({ count: 1, paths: ['/secret'] });
+  expect((await http.with({ auth: 'super:pw' }).get('largest')).json.unreadable.count).toBe(0);
+});

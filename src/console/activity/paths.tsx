@@ -55,7 +55,7 @@ function byChildren(largest: Largest): VNode {
 
 function byMemory(largest: Largest): VNode {
   // During an upgrade, a load balancer may pass the request to a server without these lists.
-  const { byMemory: subtrees = [], bySession: sessions = [] } = largest;
+  const { byMemory: subtrees = [], bySession: sessions = [], unreadable } = largest;
   const rows = subtrees.map(({ path, memoryBytes: value }) => ({
     path,
     value,
@@ -64,6 +64,13 @@ function byMemory(largest: Largest): VNode {
   return (
     <>
       <Ranking rows={rows} empty="No large subtree." />
+      {unreadable?.count > 0 && (
+        <p class="alert warning">
+          You may not read {formatCount(unreadable.count)} of the znodes, such as{' '}
+          {unreadable.paths.join(', ')}. Their subtrees count as empty. For complete figures, log in
+          as the super user.
+        </p>
+      )}
       {sessions.map(({ id, memoryBytes }) => (
         <p key={id}>
           Ephemeral znodes of session <SessionLink id={id} />: about {formatBytes(memoryBytes)}.

@@ -7,6 +7,7 @@ import { type Route, route } from './route.ts';
 import { pathSchema } from './schemas.ts';
 
 const SHOWN = 20;
+const UNREADABLE_NAMED = 3;
 const SCAN_MS_MAX = 10_000;
 
 const sizes = z.array(
@@ -24,6 +25,7 @@ export const LARGEST_ROUTE: Route = route(
       byChildren: sizes,
       byMemory: z.array(z.object({ path: z.string(), memoryBytes: z.int() })),
       bySession: z.array(z.object({ id: z.string(), memoryBytes: z.int() })),
+      unreadable: z.object({ count: z.int(), paths: z.array(z.string()) }),
       truncated: z.boolean(),
     }),
   },
@@ -34,6 +36,7 @@ async function findLargest(view: AuthorizedTreeView, path: string): Promise<Larg
   const { tree } = view;
   const result = { byData: [] as PathSize[], byChildren: [] as PathSize[], truncated: false };
   const memory = new MemorySample(view);
+  const unreadable = { count: 0, paths: [] as string[] };
   const deadlineMs = performance.now() + SCAN_MS_MAX;
   let top = view.find(path);
   const rank = (list: PathSize[], key: 'dataBytes' | 'children', row: Row, value: number): void => {
@@ -57,6 +60,8 @@ async function findLargest(view: AuthorizedTreeView, path: string): Promise<Larg
     rank(result.byData, 'dataBytes', row, tree.dataLength(row));
     rank(result.byChildren, 'children', row, tree.childCount(row));
     memory.add(row, top);
+    if (!view.aclAllows(row) && view.mayList(row, top) && ++unreadable.count <= UNREADABLE_NAMED)
+      unreadable.paths.push(view.path(row));
   }
-  return { ...result, ...memory.result(top) };
+  return { ...result, ...memory.result(top), unreadable };
 }
