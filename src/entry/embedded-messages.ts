@@ -32,6 +32,6 @@ export interface LogLine {
   readonly level: 'info' | 'warn' | 'error';
   /** Constant text, to be searched for. */
   readonly message: string;
-  /** Texts, numbers and booleans. */
+  /** JSON values, as in the log of `quoll serve`. */
   readonly fields: Readonly<Record<string, unknown>>;
 }

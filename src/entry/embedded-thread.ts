@@ -2,6 +2,7 @@
 import type { LogFields, Logger } from '../io/logger.ts';
 import { useFileThreads } from '../io/node/file-threads.ts';
 import { ownThread } from '../io/node/thread.ts';
+import { plainFields } from '../io/plain-fields.ts';
 import { adviceOn } from '../runtime/system-errors.ts';
 import type { Assignment, Ending, FromServer, LogLine, ToServer } from './embedded-messages.ts';
 import { type RunningServer, startServer } from './server.ts';
@@ -17,16 +18,8 @@ function tell(message: FromServer): void {
 }
 
 function say(level: LogLine['level']): (fields: LogFields, message: string) => void {
-  return (given, message) => {
-    const fields = Object.fromEntries(
-      Object.entries(given).map(([key, value]) => [key, isPlain(value) ? value : String(value)]),
-    );
-    tell({ kind: 'log', line: { level, message, fields } });
-  };
-}
-
-function isPlain(value: unknown): boolean {
-  return ['string', 'number', 'boolean'].includes(typeof value);
+  return (fields, message) =>
+    tell({ kind: 'log', line: { level, message, fields: plainFields(fields) } });
 }
 
 const logger: Logger = {

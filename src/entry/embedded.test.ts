@@ -87,6 +87,7 @@ it('a member without a quorum logs its admin URL, and `serving` rejects when it 
   await alone.close();
   await expect(alone.serving()).rejects.toThrow(/closed/);
   expect(JSON.stringify(lines)).toContain(`http://127.0.0.1:${ports[6]}`);
+  expect(JSON.stringify(lines)).not.toMatch(/"(undefined|null)"|\[object /);
 });
 
 it('a program passed as a string can embed a server', async () => {

@@ -7,6 +7,7 @@ import type { ServerConfig } from '../config/server-config.ts';
 import type { ServerKeys } from '../config/server-keys.ts';
 import { absolutePath, memoryBytes, readFile } from '../io/node/machine.ts';
 import { startThread, type Thread } from '../io/node/thread.ts';
+import { fieldsText } from '../io/plain-fields.ts';
 import { mapStorePaths } from '../security/tls/config.ts';
 import type { Ending, FromServer, LogLine, ToServer } from './embedded-messages.ts';
 
@@ -198,6 +199,5 @@ function closed(): ServerError {
 
 function toStandardError({ level, message, fields }: LogLine): void {
   if (level === 'info') return;
-  const details = Object.entries(fields).map(([key, value]) => ` ${key}=${value}`);
-  console.error(printable(`quoll: ${level}: ${message}${details.join('')}`));
+  console.error(printable(`quoll: ${level}: ${message}${fieldsText(fields)}`));
 }

@@ -7,6 +7,7 @@ import { NodeDisk } from '../io/node/disk.ts';
 import { NodeNetwork } from '../io/node/network.ts';
 import { NodeSecrets } from '../io/node/secrets.ts';
 import { newDirectory, removeDirectory } from '../io/node/temporary.ts';
+import { fieldsText, plainFields } from '../io/plain-fields.ts';
 import type { Secrets } from '../io/secrets.ts';
 
 export { realTime } from '../io/node/real-time.ts';
@@ -35,8 +36,7 @@ export function loggerTo(log: Log | undefined, name: string): Logger {
   const say =
     (level: string) =>
     (fields: LogFields, message: string): void => {
-      const status = Object.entries(fields).map(([key, value]) => ` ${key}=${String(value)}`);
-      log?.(`${name}: ${level}: ${message}${status.join('')}`);
+      log?.(`${name}: ${level}: ${message}${fieldsText(plainFields(fields))}`);
     };
   return { debug: () => {}, info: say('info'), warn: say('warn'), error: say('error') };
 }
