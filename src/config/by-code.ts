@@ -1,6 +1,6 @@
 import { CONFIG_KEYS, keyByName } from './keys.ts';
 import { type ConfigSources, loadConfig } from './load.ts';
-import { formatProblem } from './problem.ts';
+import { type ConfigProblem, formatProblem } from './problem.ts';
 import type { ServerConfig } from './server-config.ts';
 import type { ServerKeys } from './server-keys.ts';
 import { nearest } from './suggest.ts';
@@ -13,7 +13,7 @@ export class ConfigurationError extends Error {
 export interface Loaded {
   readonly config: ServerConfig;
   /** Problems that are not errors, but may be unexpected. */
-  readonly warnings: readonly string[];
+  readonly warnings: readonly ConfigProblem[];
 }
 
 /** Loads the configuration that a program passes as an object. It overrides the file, if any. */
@@ -35,7 +35,7 @@ export function loadByCode(
   if (config === null || unknown.length > 0) {
     throw new ConfigurationError([...unknown, ...errors].join('\n'));
   }
-  const warnings = problems.filter(({ severity }) => severity === 'warning').map(formatProblem);
+  const warnings = problems.filter(({ severity }) => severity === 'warning');
   return { config, warnings };
 }
 

@@ -40,3 +40,8 @@ export function formatProblem(problem: ConfigProblem): string {
   const where = problem.source.kind === 'default' ? '' : `${formatSource(problem.source)}: `;
   return `${where}${problem.key === null ? '' : `${problem.key}: `}${problem.message}`;
 }
+
+/** The fields of its log line. */
+export function problemFields({ key, source, message }: ConfigProblem): Record<string, string> {
+  return { ...(key !== null && { key }), from: formatSource(source), detail: message };
+}

@@ -3,6 +3,7 @@
 import { printable } from '../base/printable.ts';
 import { checkOptions, Option } from '../client/options.ts';
 import { ConfigurationError, loadByCode } from '../config/by-code.ts';
+import { problemFields } from '../config/problem.ts';
 import type { ServerConfig } from '../config/server-config.ts';
 import type { ServerKeys } from '../config/server-keys.ts';
 import { absolutePath, memoryBytes, readFile } from '../io/node/machine.ts';
@@ -43,7 +44,8 @@ export async function startServer(
   const [keys, file] = typeof config === 'string' ? [{}, config] : [config, null];
   const loaded = loadByCode(keys, { file, readFile, memoryBytes: memoryBytes() });
   const log = options.log ?? toStandardError;
-  for (const message of loaded.warnings) log({ level: 'warn', message, fields: {} });
+  for (const problem of loaded.warnings)
+    log({ level: 'warn', message: 'configuration', fields: problemFields(problem) });
   options.signal?.throwIfAborted();
   const server = new EmbeddedServer({ config: withAbsolutePaths(loaded.config) }, log);
   await listeningUnless(options.signal, server);

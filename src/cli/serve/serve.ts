@@ -1,5 +1,5 @@
 import type { LoadedConfig } from '../../config/load.ts';
-import { type ConfigProblem, formatSource } from '../../config/problem.ts';
+import { type ConfigProblem, problemFields } from '../../config/problem.ts';
 import { hasSecretFiles } from '../../config/secret-files.ts';
 import type { ServerConfig } from '../../config/server-config.ts';
 import type { Settings } from '../../config/settings.ts';
@@ -136,11 +136,7 @@ class ShutdownSignalHandler {
 }
 
 function logProblem(logger: Logger, problem: ConfigProblem): void {
-  const fields = {
-    key: problem.key ?? undefined,
-    from: formatSource(problem.source),
-    detail: problem.message,
-  };
+  const fields = problemFields(problem);
   if (problem.severity === 'warning') logger.warn(fields, 'configuration');
   else logger.info(fields, 'configuration');
 }
