@@ -2,7 +2,7 @@
 // the alerts' thresholds, so that an operator who is paged finds the cause in `quoll status`.
 import type { Clock } from '../io/clock.ts';
 import type { Condition } from '../server/service/state.ts';
-import type { ConditionSource, ProcessStatus } from './process-status.ts';
+import type { ServerStatus } from './status.ts';
 
 const ELECTIONS_MAX = 5;
 const ELECTIONS_WINDOW_MS = 15 * 60_000;
@@ -10,13 +10,13 @@ const DESCRIPTORS_SHARE_MAX = 0.85;
 /** Before Linux 6.2, counting the descriptors takes a listing of all of them. */
 const DESCRIPTORS_EVERY_MS = 60_000;
 
-export function alertConditions(status: ProcessStatus, clock: Clock): ConditionSource {
+export function alertConditions(status: ServerStatus, clock: Clock): () => Condition[] {
   const elections = frequentElections(status, clock);
   const descriptors = lowDescriptors(status, clock);
   return () => [...elections(), ...descriptors(), ...divergentData(status)];
 }
 
-function frequentElections(status: ProcessStatus, clock: Clock): ConditionSource {
+function frequentElections(status: ServerStatus, clock: Clock): () => Condition[] {
   let counted = 0;
   let latestAtMs: number[] = [];
   return () => {
@@ -30,7 +30,7 @@ function frequentElections(status: ProcessStatus, clock: Clock): ConditionSource
   };
 }
 
-function lowDescriptors(status: ProcessStatus, clock: Clock): ConditionSource {
+function lowDescriptors(status: ServerStatus, clock: Clock): () => Condition[] {
   let checkedAtMs = Number.NEGATIVE_INFINITY;
   let max = -1;
   let open = -1;
@@ -50,12 +50,12 @@ function knownOr(measured: number, previous: number): number {
   return measured < 0 ? previous : measured;
 }
 
-function divergentData(status: ProcessStatus): Condition[] {
+function divergentData(status: ServerStatus): Condition[] {
   const conditions: Condition[] = [];
   const servers = status.ensemble?.admission?.()?.conflicts ?? [];
   // Without a leader, the diagnosis names the conflict.
-  if (servers.length > 0 && status.diagnosis() === null)
+  if (servers.length > 0 && !status.diagnosis?.())
     conditions.push({ code: 'conflicting-peer', servers });
-  if (status.lineage.setAside.length > 0) conditions.push({ code: 'data-set-aside' });
+  if (status.lineage?.setAside.length) conditions.push({ code: 'data-set-aside' });
   return conditions;
 }

@@ -11,7 +11,7 @@ import type { ConditionSource, ProcessStatus } from './process-status.ts';
 const CHECK_EVERY_MS = 1_000;
 const NAMED_MAX = 3;
 
-/** Reports the policy's entries that are near a limit, or have lately refused or delayed tenants. */
+/** Reports policy entries that are near a limit, or have lately refused or delayed tenants. */
 export function tenantConditions(
   status: ProcessStatus,
   clock: Clock,

@@ -94,7 +94,7 @@ export const EXPLAINED: readonly Problem[] = [
 
 const DETAILS: Entries = Object.assign({}, ...Object.values(ENTRIES));
 
-/** The problem with this code, keyword or client's error, or those that the alert of this name reports. */
+/** The problem with this code, keyword or client's error, or those that this alert reports. */
 export function problemsNamed(name: string): Problem[] {
   const keys = [keyOf(name), keyOf(entryOfPasted(name) ?? ''), ...keysOf(name)];
   const matches = keys.map((wanted) =>

@@ -33,7 +33,7 @@ const IMPORTS: Record<string, readonly string[]> = {
   subtree: ['base', 'protocol'],
   admin: [...ENGINE, 'server', 'cluster', 'datadir', 'archive', 'subtree', 'problems'],
   runtime: SERVER,
-  problems: ['server'],
+  problems: ['protocol', 'server'],
   console: ['base', 'admin', 'problems'],
   client: ['base', 'protocol', 'io'],
   recipes: ['base', 'protocol', 'io', 'client'],

@@ -82,7 +82,7 @@ export async function sampleRequests(context: ServerContext): Promise<SampleWind
   return { totals, samples };
 }
 
-/** Each class of sizes has its own rate, so that many small messages do not hide a few large ones. */
+/** Each class of sizes has its own rate, so that many small messages hide no large one. */
 class SamplingRates {
   /** A class spans a factor of 16. */
   private readonly classes = Array.from({ length: 9 }, () => ({ count: 0, weight: 1, skip: 0 }));

@@ -250,14 +250,12 @@ export const ELECTIONS: Entries = {
     see: ['docs/operating/timeouts.md#readiness'],
   },
   'frequent-elections': {
-    severity: 'warning',
-    title: 'a server keeps losing its leader',
     steps: ['Run `quoll status`, which shows what each server has measured.'],
     clients: 'Writes pause during each election.',
     causes: 'Packet loss, CPU throttling or slow disks.',
     alerts: ['QuollFrequentElections'],
     see: ['docs/operating/timeouts.md'],
-  } satisfies OwnEntry,
+  },
   'leadership-not-transferred': {
     severity: 'warning',
     title: 'a requested transfer of the leadership has failed',
@@ -417,12 +415,13 @@ export const COPIES_AND_CONFLICTS: Entries = {
     logs: ['conflicting log: a peer has decided other entries than this server'],
     see: [COPIES, SET_ASIDE],
   },
+  'conflicting-peer': {
+    clients: 'Clients of the two servers may see different data.',
+    causes: 'A data directory was copied or rolled back.',
+  },
   'data-set-aside': {
-    severity: 'warning',
-    title: 'a server has set its data aside',
     steps: [
-      'Run `quoll log DIR` on the directory that the log line names, and repeat the writes that you need.',
-      'Remove that directory, and the one of the same name below a separate `dataLogDir`. Quoll never deletes them.',
+      'Also remove the directory of the same name below a separate `dataLogDir`. Quoll never deletes them.',
     ],
     clients: 'Writes that only this server had are gone from the tree.',
     causes:
@@ -433,7 +432,7 @@ export const COPIES_AND_CONFLICTS: Entries = {
       'conflicting log: setting the data aside and rejoining the ensemble',
     ],
     see: [SET_ASIDE],
-  } satisfies OwnEntry,
+  },
   'replaced-ensemble': {
     ...RELATED,
     clients: TWO_HISTORIES,

@@ -147,12 +147,17 @@ describe('the prospect of joining', () => {
     expect(site.serving()).toEqual(ALL.filter((id) => !row.waiting.includes(id)));
     for (const id of row.waiting) {
       const reasons = site.statuses.get(id)?.service().reasons;
-      expect(reasons).toMatchObject([{ code: 'awaiting-server-lines', detail: lines.join(' ') }, { code: 'data-set-aside' }]);
+      expect(reasons).toMatchObject([
+        { code: 'awaiting-server-lines', detail: lines.join(' ') },
+        { code: 'data-set-aside' },
+      ]);
     }
     expect([...site.errors]).toEqual([]);
     if (lines.length > 0) runWith(site, ALL, lines);
     for (const id of ALL) await site.untilVoters(id, 3);
-    await site.until(() => ALL.every((id) => site.reasons(id).every((code) => code === 'data-set-aside')));
+    await site.until(() =>
+      ALL.every((id) => site.reasons(id).every((code) => code === 'data-set-aside')),
+    );
     expect(await site.names(...ALL)).toEqual(['data', 'data', 'data']);
   });
 

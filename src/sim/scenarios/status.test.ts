@@ -141,5 +141,10 @@ it('after a recovery, says that the survivor has the data and waits for the othe
   await site.wait(15);
   await site.recover(1);
   await site.wait(2);
-  expect(await status(1)).toEqual(['unavailable', 'no-service', 'awaiting-empty-voters']);
+  expect(await status(1)).toEqual([
+    'unavailable',
+    'no-service',
+    'awaiting-empty-voters',
+    'data-set-aside',
+  ]);
 });
