@@ -114,8 +114,18 @@ is_server() {
     grep -q -E 'quoll.* serve |org\.apache\.zookeeper\.server'
 }
 
+# In the deb and the rpm, only root can write beside this script.
+default_log_dir() {
+  local beside=$ZOOBINDIR/../logs
+  if [[ -O /var/log/quoll ]] && ! { mkdir -p "$beside" 2>/dev/null && [[ -w $beside ]]; }; then
+    echo /var/log/quoll
+  else
+    echo "$beside"
+  fi
+}
+
 start() {
-  local pid log_dir=${ZOO_LOG_DIR:-$ZOOBINDIR/../logs}
+  local pid log_dir=${ZOO_LOG_DIR:-$(default_log_dir)}
   local output="$log_dir/zookeeper-$USER-server-$HOSTNAME.out"
   printf 'Starting zookeeper ... '
   pid=$(cat "$pid_file" 2>/dev/null)
@@ -129,7 +139,11 @@ start() {
   fi
   { mkdir -p "$log_dir" "$(dirname "$pid_file")" && : >>"$output" && : >"$pid_file"; } ||
     start_failed 'set ZOO_LOG_DIR and ZOOPIDFILE to writable paths'
+  # Job control gives the server its own process group, which Ctrl-C in the caller does not reach.
+  # Unlike Java, Node.js does not keep ignoring SIGINT in the background.
+  set -m
   nohup "${serve[@]}" >>"$output" 2>&1 </dev/null &
+  set +m
   printf %s $! >"$pid_file"
   sleep 1
   if ! kill -0 $! 2>/dev/null; then

@@ -89,6 +89,22 @@ export async function zkServer() {
   assert.equal(unrelated.signalCode, null, 'a process that reuses the pid keeps running');
 }
 
+export async function interruptedCaller() {
+  const root = makeDirectory('interrupted');
+  const port = await freePort();
+  const lines = [`clientPort=${port}`, 'clientPortAddress=127.0.0.1', 'admin.enableServer=false'];
+  writeFile(`${root}/zoo.cfg`, [...lines, `dataDir=${root}/data`].join('\n'));
+  const env = { ZOOCFGDIR: root, ZOO_LOG_DIR: root, QUOLL_SERVER: `127.0.0.1:${port}` };
+  // Ctrl-C signals the whole process group. setsid gives the caller a group of its own.
+  const caller = 'trap : INT; zkServer.sh start; "$0" wait --timeout 120; kill -INT 0';
+  try {
+    await run(['setsid', '--wait', 'bash', '-ec', caller, quoll], env);
+    assert.match(await run([quoll, 'ls', '/'], env), /zookeeper/);
+  } finally {
+    await run(['zkServer.sh', 'stop'], env);
+  }
+}
+
 export async function linkedScripts() {
   const root = makeDirectory('linked');
   const port = await freePort();

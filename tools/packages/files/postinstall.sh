@@ -12,6 +12,7 @@ exists() { [ -e "$1" ] || [ -L "$1" ]; }
 # The package does not own these directories, so no upgrade or removal changes them. The server
 # must own its configuration, because a reconfig rewrites it.
 exists /var/lib/quoll || install -d -o quoll -g quoll -m 0700 /var/lib/quoll
+exists /var/log/quoll || install -d -o quoll -g quoll -m 0750 /var/log/quoll
 if ! exists /etc/quoll; then
   install -d -m 0750 /etc/quoll
   install -o quoll -g quoll -m 0640 /usr/lib/quoll/zoo_sample.cfg /etc/quoll/zoo.cfg
