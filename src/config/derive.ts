@@ -10,6 +10,7 @@ import { authenticatesPeers, deriveQuorumTls } from './derive-quorum-security.ts
 import { deriveSecurity } from './derive-security.ts';
 import { deriveStorage } from './derive-storage.ts';
 import { deriveClientTls, keepsSecurePortClosed } from './derive-tls.ts';
+import { checkClientAddress } from './ensemble-checks.ts';
 import type { HttpConfig } from './http-config.ts';
 import type { ConfigProblem } from './problem.ts';
 import { ignoredSecurityKeys } from './security-keys.ts';
@@ -71,6 +72,7 @@ export function deriveConfig(
     logLevel: wordOf(d, 'quoll.logLevel', LOG_LEVELS),
     logFormat: wordOf(d, 'quoll.logFormat', LOG_FORMATS),
   };
+  checkClientAddress(d, config);
   return { config: deepFreeze(config), derived: d.derived };
 }
 

@@ -1,6 +1,7 @@
 import { type EnsembleText, isVoter, type NamedServer } from '../protocol/ensemble-text.ts';
-import { isSpecialHost, isWildcardHost } from '../protocol/server-line.ts';
+import { isLoopbackHost, isSpecialHost, isWildcardHost } from '../protocol/server-line.ts';
 import { type Derivation, report } from './derivation.ts';
+import type { ServerConfig } from './server-config.ts';
 
 /** Reports server lines that parse, but would not work or are less safe than they seem. */
 export function checkServers(
@@ -25,6 +26,22 @@ export function checkServers(
   const last = voters.at(-1) as NamedServer;
   const message = `${length} voters tolerate no more failures than ${length - 1}; use an odd number`;
   report(d, 'warning', `server.${last.id}`, message);
+}
+
+/** The sample file binds to loopback, and many guides only append the server lines to it. */
+export function checkClientAddress(d: Derivation, config: ServerConfig): void {
+  const key = 'clientPortAddress';
+  const { ensemble, clientPortAddress: address = '' } = config;
+  if (ensemble === null || d.settings.get(key) === undefined || !isLoopbackHost(address)) return;
+  const own = ensemble.servers.find(({ id }) => id === ensemble.serverId);
+  // Beside a TLS port, a local plaintext port is deliberate.
+  if (d.settings.get('secureClientPort') !== undefined || own?.secureClient != null) return;
+  const isLocal = (host: string): boolean =>
+    isSpecialHost(host) || own?.addresses.some((one) => one.host === host) === true;
+  if (ensemble.servers.every(({ addresses }) => addresses.some(({ host }) => isLocal(host))))
+    return;
+  const message = `only clients on this machine can connect to ${address}, although the ensemble has other machines; remove this key to listen on all addresses`;
+  report(d, 'warning', key, message);
 }
 
 /** Half of an even total weight is no majority, so the last vote adds no fault tolerance. */
