@@ -10,10 +10,14 @@ import {
   readdirSync,
   readFileSync,
   symlinkSync,
+  writeFileSync,
 } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { JsonStrictValidator } from '@cyclonedx/cyclonedx-library/Validation';
+import { writeFolder } from '../../tools/packages/folder.mjs';
+import { inspectRuntime } from '../../tools/packages/runtime.mjs';
+import { projectRoot } from '../lib/builds.mjs';
 import { outputOf } from '../lib/commands.mjs';
 import { buildPackages } from '../lib/packages.mjs';
 import { freePort } from '../lib/servers.mjs';
@@ -80,6 +84,21 @@ const steps = {
       await assert.rejects(outputOf(`links/${name}`, ['version'], options), { stderr: /as root/ });
     }
     await shell('test ! -e sourced; q/bin/zkServer.sh version; rm sourced conf/java.env');
+  },
+
+  async 'a newer Node.js gets --disable-sigusr1, and lock still forwards that signal'() {
+    // `.ci/run install` provides it. It cannot be copied without its libraries.
+    const name = readdirSync(`${projectRoot}/.tmp`).find((one) => /^node-\d+$/.test(one));
+    const program = `${cwd}/newer-node`;
+    const script = `#!/bin/sh\necho "$1" >'${cwd}/first'; exec '${projectRoot}/.tmp/${name}/bin/node' "$@"`;
+    writeFileSync(program, script, { mode: 0o755 });
+    writeFolder(`${cwd}/newer`, projectRoot, { ...inspectRuntime(), program });
+    const quoll = (...args) => outputOf(`${cwd}/newer/bin/quoll`, args, { env });
+    assert.equal(await quoll('get', '/a'), 'kept');
+    assert.equal(readFileSync(`${cwd}/first`, 'utf8'), '--disable-sigusr1\n');
+    const command = `trap 'echo forwarded; exit 0' USR1
+      for i in $(seq 600); do kill -USR1 $PPID; sleep 0.1; done`;
+    assert.match(await quoll('lock', '/lock', '--', 'sh', '-c', command), /forwarded/);
   },
 
   async 'it has the completions'() {

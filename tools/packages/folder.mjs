@@ -22,6 +22,7 @@ export function writeFolder(folder, project, runtime) {
   copy(runtime.licence, 'runtime/LICENSE');
   listRuntime(join(folder, 'dist/sbom.cdx.json'), runtime);
   copy(join(project, 'tools/packages/files/quoll.sh'), 'bin/quoll');
+  dropUnknownFlag(join(folder, 'bin/quoll'), runtime);
   for (const name of ['zkServer.sh', 'zkCli.sh']) {
     symlinkSync(`../deploy/bin/${name}`, join(folder, 'bin', name));
   }
@@ -35,6 +36,13 @@ export function writeFolder(folder, project, runtime) {
   copy(join(project, 'tools/packages/files/zoo.cfg'), 'conf/zoo_sample.cfg');
   // The modes must not depend on the builder's umask.
   run(folder, 'chmod', '-R', 'u=rwX,go=rX', '.');
+}
+
+/** Node.js before 22.14 would refuse to start. */
+function dropUnknownFlag(launcher, { program }) {
+  const flag = '--disable-sigusr1';
+  if (run('.', program, '--help').includes(flag)) return;
+  writeFileSync(launcher, readFileSync(launcher, 'utf8').replace(flag, ''));
 }
 
 function listRuntime(sbomPath, { program, version }) {
