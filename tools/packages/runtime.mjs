@@ -2,6 +2,7 @@
 import { existsSync, mkdirSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { parseChecksums, verifyChecksum } from './checksums.mjs';
+import { byVersion, OLDEST } from './node-version.mjs';
 import { run } from './run.mjs';
 
 /** The libraries of glibc and GCC that official builds use, with Debian's package for each. */
@@ -20,10 +21,7 @@ export const SYSTEM_LIBRARIES = {
 const MACHINES = { x64: /Machine:.*X86-64/, arm64: /Machine:.*AArch64/ };
 /** In an official build, and in NodeSource's packages. */
 const LICENCES = ['LICENSE', 'share/doc/nodejs/LICENSE'];
-const OLDEST = '20.19';
 const ADVICE = 'name an official build from nodejs.org with --node';
-
-const byVersion = (a, b) => a.localeCompare(b, 'en', { numeric: true });
 
 /** Describes the distribution in `home`, or throws if it would not run on another machine. */
 export function inspectRuntime(home = resolve(process.execPath, '../..')) {
