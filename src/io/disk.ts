@@ -22,12 +22,20 @@ export function isDiskError(error: unknown, code: DiskErrorCode): boolean {
 export type OpenMode =
   /** An existing file, to be read. */
   | 'read'
+  /** As `read`, but from the device instead of the page cache, where O_DIRECT works. */
+  | 'readDirect'
+  /** As `readDirect`; without O_DIRECT, the file is evicted from the page cache. */
+  | 'readDevice'
   /** A new file, to be read and written; EEXIST if there is one. */
   | 'create'
   /** An existing file, to be read and written. */
   | 'write'
   /** As `write`, and each write has reached the device when it is reported done. */
   | 'writeDurable';
+
+export function isReadOnly(mode: OpenMode): boolean {
+  return mode === 'read' || mode === 'readDirect' || mode === 'readDevice';
+}
 
 export interface DiskFile {
   readonly path: string;
@@ -50,6 +58,8 @@ export interface DiskFile {
   allocate(bytes: number): Uint8Array;
   /** Fills `target`; returns how many bytes, which are fewer only at the end of the file. */
   read(target: Uint8Array, position: number): Promise<number>;
+  /** True once a read that was meant for the device has had to use the page cache. */
+  isCached?(): boolean;
   /** Everything written so far is on the device. A failure is final: never call it again. */
   sync(): Promise<void>;
   size(): Promise<number>;

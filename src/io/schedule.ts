@@ -20,6 +20,7 @@ const TABLE = {
   writeProgress: { periodMs: 500 },
   clientTimeouts: { periodMs: 1_000 },
   scrub: { periodMs: 1_000 },
+  corruptionRepair: { periodMs: 500 }, // Runs only after the scrubber has found corruption.
   treeShrinking: { periodMs: 2_000 },
   statusSample: { periodMs: 5_000 },
   snapshotRetry: { periodMs: 5_000 },

@@ -1,7 +1,7 @@
 import { errorOf } from '../base/error-of.ts';
 import { Summary } from '../base/summary.ts';
 import type { Clock } from '../io/clock.ts';
-import { isDiskError } from '../io/disk.ts';
+import { DiskError, isDiskError } from '../io/disk.ts';
 import type { Logger } from '../io/logger.ts';
 import { SnapshotAbandonedError, type StateSnapshot } from '../state/snapshot.ts';
 import type { State } from '../state/state.ts';
@@ -60,6 +60,11 @@ export interface SnapshotterOptions extends SnapshotIntervalOptions {
 
 /** Ends the writing of a snapshot that has been cancelled. */
 class SnapshotCancelledError extends Error {}
+
+/** An I/O error in a snapshot's temporary file, on which no stored data depends. */
+function isUnfinishedFileError(error: unknown): boolean {
+  return error instanceof DiskError && error.code === 'EIO' && error.path.endsWith('.qsnap.tmp');
+}
 
 /**
  * Decides when to write a snapshot: after each interval, on request and at shutdown. One is written
@@ -254,6 +259,9 @@ export class Snapshotter {
           { slot },
           'disk full: cannot write a snapshot, so the log is not trimmed; free disk space',
         );
+      } else if (this.owesRepair && this.shutdownMs === null && isUnfinishedFileError(error)) {
+        // An exit could lose the only intact copy, and the next attempt writes a new file.
+        this.logger.error({ slot, error }, 'cannot write the snapshot for a repair; trying again');
       } else {
         this.onFatal(errorOf(error));
       }

@@ -97,6 +97,7 @@ class LogCheck implements LogReport {
         this.previous = null;
       }
       sequence = segment.sequence + 1;
+      if (index === needed) this.skipCoveredGap(segment);
       this.isCovered = index < needed;
       if (bad !== null) this.fatal(segment.path, bad.offset, bad.what, bad.advice);
       await this.checkSegment(segment, block.adoption);
@@ -110,6 +111,13 @@ class LogCheck implements LogReport {
 
   private get newest(): SnapshotInfo | undefined {
     return this.context.snapshots[this.context.snapshots.length - 1];
+  }
+
+  /** Recovery begins at this segment, so it does not miss the last records of the one before. */
+  private skipCoveredGap({ path, firstSlot }: Segment): void {
+    if (this.previous === null || this.previous.slot + 1 >= firstSlot) return;
+    this.noteCovered(path, -1, `slot ${this.previous.slot + 1} before this segment is missing`);
+    this.previous = null;
   }
 
   private async checkSegment(segment: Segment, adoption: PendingAdoption | null): Promise<void> {

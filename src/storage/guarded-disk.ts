@@ -4,6 +4,7 @@ import {
   DiskError,
   type DiskFile,
   type DiskSpace,
+  isReadOnly,
   type OpenMode,
 } from '../io/disk.ts';
 import { pathsOf } from './files.ts';
@@ -32,7 +33,7 @@ export class DataDirGuardedDisk implements Disk {
   }
 
   async open(path: string, mode: OpenMode): Promise<DiskFile> {
-    if (mode !== 'read') await this.check(path);
+    if (!isReadOnly(mode)) await this.check(path);
     return (mode === 'create' ? this.creator : this.unguarded).open(path, mode);
   }
 

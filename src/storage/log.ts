@@ -95,7 +95,9 @@ export class LogWriter {
   /** Incremented by truncations and resets, which overwrite or replace segments. */
   rewrites = 0;
   /** True during a truncation or reset. */
-  private isChanging = false;
+  isChanging = false;
+  /** The newest segment that is corrupt on the device, or -1. Only later ones take records. */
+  private corruptSequence = -1;
   /** The latest removal of segments. Removals run one at a time. */
   private removing: Promise<unknown>;
   /** Resolves when `segments` has the history too, which the start did not wait for. */
@@ -191,7 +193,7 @@ export class LogWriter {
   private writeNext(): void {
     while (!this.gather()) {
       const entry = this.entries[this.durable] as LogEntry;
-      const next = this.preallocator.take(entry.body.length);
+      const next = this.preallocator.take(entry.body.length, this.corruptSequence);
       if (next === null) {
         this.goOn = () => this.writeNext();
         return;
@@ -217,6 +219,7 @@ export class LogWriter {
   /** Prepares a write of as many entries as fit in the segment. Returns false if none fits. */
   private gather(): boolean {
     const { entries, current } = this;
+    if (current.sequence <= this.corruptSequence) return false;
     const start = headerOffset(current.end);
     this.buffers = [];
     let end = start;
@@ -342,6 +345,24 @@ export class LogWriter {
   /** Whether the segment is part of the log and no longer written to. */
   isClosed(segment: Segment): boolean {
     return segment !== this.current && this.segments.includes(segment);
+  }
+
+  /** Makes the next append begin a later segment, unless the log has left this one already. */
+  noteCorrupt({ sequence }: Segment): void {
+    this.corruptSequence = Math.max(this.corruptSequence, sequence);
+  }
+
+  /** The first slot after all corrupt segments: 0 if there are none, null until it is written. */
+  get slotAfterCorruption(): number | null {
+    const later = this.segments.filter(({ sequence }) => sequence > this.corruptSequence);
+    if (later.length === this.segments.length) return 0;
+    return later.find(({ firstSlot }) => firstSlot > 0)?.firstSlot ?? null;
+  }
+
+  /** The end of a segment's records, including those of the write in flight. */
+  writtenEnd(segment: Segment): number {
+    const isWriting = segment === this.current && this.done !== null;
+    return Math.max(segment.end, isWriting ? this.writeAt + this.bytesLeft : 0);
   }
 
   /** The segment that takes appends, then the empty ones after it. */

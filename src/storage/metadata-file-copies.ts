@@ -1,5 +1,14 @@
-import type { Disk } from '../io/disk.ts';
-import { createAtomically, listIfThere, type StoragePaths, withFile, writeAll } from './files.ts';
+import { equalBytes } from '../base/bytes.ts';
+import { type Disk, isDiskError } from '../io/disk.ts';
+import { differsOnDevice, type RewritableFile } from './device-content.ts';
+import {
+  createAtomically,
+  listIfThere,
+  readWhole,
+  type StoragePaths,
+  withFile,
+  writeAll,
+} from './files.ts';
 
 /**
  * A start or a local command reads them. They are seldom written, so a cleaner of old files takes
@@ -54,12 +63,39 @@ export class MetadataFileCopies {
   }
 
   async restore(): Promise<void> {
-    for (const path of await this.missing()) {
-      const { directory, name, bytes } = this.copies.get(path) as Copy;
-      await createAtomically(this.disk, directory, name, async (file) => {
-        if (bytes.length > 0) await writeAll(file, [bytes], 0);
-      });
+    for (const path of await this.missing()) await this.write(this.copies.get(path) as Copy);
+  }
+
+  /** The files that are corrupt on the device. */
+  async findCorrupt(): Promise<RewritableFile[]> {
+    const { disk } = this;
+    const found: RewritableFile[] = [];
+    for (const [path, copy] of [...this.copies]) {
+      const isSameFile = async (): Promise<boolean> => (await disk.idOf(path)) === copy.id;
+      if (!(await isSameFile()) || (await this.isEdited(path, copy))) continue;
+      if (!(await differsOnDevice(disk, path, copy.bytes)) || !(await isSameFile())) continue;
+      const rewrite = async (): Promise<void> => {
+        if (await isSameFile()) await this.write(copy);
+      };
+      found.push({ path, rewrite });
     }
+    return found;
+  }
+
+  /** An operator may have changed `myid` in place, and a new file may reuse an old one's inode. */
+  private async isEdited(path: string, { bytes }: Copy): Promise<boolean> {
+    try {
+      const cached = await readWhole(this.disk, path, FILE_BYTES_MAX);
+      return cached.length !== bytes.length || !equalBytes(cached, 0, bytes, 0, bytes.length);
+    } catch (error) {
+      return !isDiskError(error, 'EIO');
+    }
+  }
+
+  private write({ directory, name, bytes }: Copy): Promise<void> {
+    return createAtomically(this.disk, directory, name, async (file) => {
+      if (bytes.length > 0) await writeAll(file, [bytes], 0);
+    });
   }
 
   private async copy(directory: string, name: string): Promise<void> {

@@ -40,7 +40,7 @@ export class MissingFileRestorer {
   private readonly ids: DirectoryIds;
   private readonly snapshots: Snapshots;
   private readonly log: LogWriter;
-  private readonly metadataCopies: MetadataFileCopies;
+  readonly metadataCopies: MetadataFileCopies;
   private restoring: Promise<void> = Promise.resolve();
   private isClosed = false;
 

@@ -115,13 +115,16 @@ export class SegmentPreallocator {
     else this.prepare();
   }
 
-  /** The next segment that fits a body of `bodyBytes`, or null. After null, `onReady` is called. */
-  take(bodyBytes: number): OpenSegment | null {
+  /**
+   * The next segment after `afterSequence` that fits a body of `bodyBytes`, or null. After null,
+   * `onReady` is called.
+   */
+  take(bodyBytes: number, afterSequence: number): OpenSegment | null {
     const needed = headerOffset(SEGMENT_HEADER_BYTES) + RECORD_HEADER_BYTES + bodyBytes;
     let next: OpenSegment | null = null;
     while (next === null && this.ready.length >= READY_COUNT) {
       const oldest = this.ready.shift() as OpenSegment;
-      if (oldest.segment.bytes >= needed) next = oldest;
+      if (oldest.segment.bytes >= needed && oldest.segment.sequence > afterSequence) next = oldest;
       else this.skip(oldest);
     }
     this.wantedBytes = next === null ? needed : 0;
@@ -129,7 +132,7 @@ export class SegmentPreallocator {
     return next;
   }
 
-  /** Leaves a segment empty because the next record does not fit. Recovery allows that. */
+  /** Leaves a segment empty because it is too small or corrupt. Recovery allows that. */
   private skip(small: OpenSegment): void {
     this.options.onSkipped(small.segment);
     void small.file.close().catch(() => {});

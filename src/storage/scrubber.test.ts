@@ -1,9 +1,11 @@
 import { expect, test } from 'vitest';
 import { SimDisk } from '../io/memory/disk.ts';
+import { createAtomically, writeAll } from './files.ts';
 import {
   append,
   cutTail,
   ManualClock,
+  random,
   recover,
   settle,
   snapshotAtTail,
@@ -105,10 +107,10 @@ test('reads stay within the rate limit', async () => {
   disk.flipBit(closedSegments(disk)[0] as string, 8 * 700);
   await clock.pass(1);
   expect(damages).toEqual([]);
-  // The newest snapshot and the segment after it are read first.
+  // The newest snapshot and the segments after it are read first.
   await clock.pass(4);
   expect(damages).toEqual([]);
-  await clock.pass(30);
+  await clock.pass(90);
   expect(damages).toHaveLength(1);
 });
 
@@ -146,4 +148,81 @@ test('concurrent trims, purges and truncations neither wait nor cause reports', 
     expect(damages).toEqual([]);
     await storage.close();
   }
+});
+
+test.each([0, 1])('bad bytes in the unused space of open segment %i end its use', async (index) => {
+  const { disk, clock, storage, damages } = await scrubbed();
+  const { segment } = storage.log.openSegments[index];
+  disk.corruptDevice(segment.path, segment.bytes - 1, 0x5a);
+  await clock.pass(3);
+  expect(damages).toMatchObject([{ kind: 'log', file: segment.path }]);
+  await append(storage, [body(10)]);
+  expect(storage.log.segments.at(-1)?.sequence).toBe(segment.sequence + 1);
+});
+
+test.each([true, false])(
+  'writes during a pass cause no report (forceSync %s)',
+  async (forceSync) => {
+    const disk = new SimDisk();
+    const clock = new SteppedClock();
+    const { storage } = await recover(disk, { clock, forceSync });
+    const damages: DetectedCorruption[] = [];
+    storage.scrub((corruption) => damages.push(corruption));
+    // A write takes as long as several reads, so that both attempts can fall within it.
+    const choose = random(1);
+    const later = (task: () => void, turns: number): void =>
+      queueMicrotask(turns === 0 ? task : () => later(task, turns - 1));
+    disk.schedule = (task, operation) => later(task, choose(operation === 'write' ? 600 : 5));
+    for (let i = 1; i <= 200; i++) {
+      clock.nowMs += 86_400_000;
+      clock.tick();
+      if (i % 5 === 0) await cutTail(storage, storage.log.tail.slot - 2);
+      else await append(storage, [body(1 + choose(900))]);
+    }
+    await storage.close();
+    expect(damages).toEqual([]);
+  },
+);
+
+test.each([
+  ['one I/O error', 'EIO', 1],
+  ['a refused read', 'OTHER', Number.POSITIVE_INFINITY],
+] as const)('%s is no corruption', async (_, code, times) => {
+  const { disk, clock, storage, damages } = await scrubbed();
+  let failures = 0;
+  disk.fault = (operation, path) =>
+    operation === 'open' && path.endsWith('.qsnap') && failures++ < times ? code : null;
+  await clock.pass(3);
+  expect(failures).toBeGreaterThan(0);
+  expect(damages).toEqual([]);
+  expect(storage.snapshots.list()).toHaveLength(2);
+});
+
+test('a corrupt myid is rewritten, and an edited one is kept', async () => {
+  const { disk, clock, storage, damages } = await scrubbed();
+  const path = '/data/myid';
+  await createAtomically(disk, '/data', 'myid', (file) => writeAll(file, [body(1, 49)], 0));
+  await storage.neededFiles.inspect();
+  disk.corruptDevice(path, 0, 0x5a);
+  await clock.pass(3);
+  expect(disk.reboot(() => 0).contentOf(path)).toEqual(body(1, 49));
+
+  await storage.neededFiles.inspect();
+  await writeAll(await disk.open(path, 'writeDurable'), [body(1, 50)], 0);
+  clock.nowMs += 86_400_000;
+  await clock.pass(3);
+  expect(disk.contentOf(path)).toEqual(body(1, 50));
+  expect(damages).toMatchObject([{ kind: 'metadata', file: path }]);
+});
+
+test("another server's directory at the same path is neither reported nor changed", async () => {
+  const { disk, clock, storage, damages } = await scrubbed();
+  const paths = disk.paths();
+  disk.loseDirectory('/data/quoll');
+  for (const name of ['log', 'snapshots']) await disk.makeDirectory(`/data/quoll/${name}`);
+  for (const path of paths) await writeAll(await disk.open(path, 'create'), [body(600)], 0);
+  await clock.pass(3);
+  expect(damages).toEqual([]);
+  expect(storage.snapshots.list()).toHaveLength(2);
+  for (const path of paths) expect(disk.contentOf(path)).toEqual(body(600));
 });

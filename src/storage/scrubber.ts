@@ -1,39 +1,59 @@
+import { errorOf } from '../base/error-of.ts';
 import type { Clock } from '../io/clock.ts';
 import { type DiskFile, isDiskError } from '../io/disk.ts';
+import type { Logger } from '../io/logger.ts';
 import { startTask } from '../io/scheduler.ts';
+import type { RewritableFile } from './device-content.ts';
 import { StorageError } from './errors.ts';
 import type { LogWriter } from './log.ts';
-import { type LogPlace, offsetBefore, unreadable } from './log-reading.ts';
-import { SegmentScan } from './scan.ts';
+import type { LogPlace } from './log-reading.ts';
+import type { MissingFileRestorer } from './missing-file-restorer.ts';
+import { type ScrubReads, scrubSegment } from './scrub-segment.ts';
 import { indexAfter, type Segment } from './segment.ts';
 import { readSnapshotInfo } from './snapshot-file.ts';
 import { readSlices } from './snapshot-reader.ts';
 import type { Snapshots } from './snapshots.ts';
+import type { SuperblockStore } from './superblock-store.ts';
 import type { DetectedCorruption, SnapshotInfo } from './types.ts';
 
 export interface ScrubberOptions {
   readonly place: LogPlace;
   readonly log: LogWriter;
   readonly snapshots: Snapshots;
+  readonly superblock: SuperblockStore;
+  readonly neededFiles: MissingFileRestorer;
   readonly clock: Clock;
+  readonly logger: Logger;
   readonly bytesPerSecond: number;
   readonly isHistory: (path: string) => boolean;
   readonly onCorruption: (corruption: DetectedCorruption) => void;
 }
 
+/** A segment or a snapshot to verify. */
+interface Target {
+  readonly kind: 'log' | 'snapshot';
+  readonly path: string;
+  readonly read: (file: DiskFile) => ScrubReads;
+  /** False once the server has removed or rewritten the file. */
+  readonly isSame: () => boolean;
+  /** Whether its absence is reported. */
+  readonly isRequired: () => boolean;
+  readonly stopUsing: () => void;
+}
+
 const PASS_MS = 86_400_000;
-const BLOCK_BYTES = 262_144;
+const REWRITE_RETRY_MS = 60_000;
 
 /**
- * Rereads closed segments and snapshots at a limited rate, to find corruption while peers or older
- * snapshots can still repair it. It takes no locks, and skips files that are trimmed, truncated or
- * purged in the meantime.
+ * Reads the files from the device at a limited rate, to find corruption while the state in memory
+ * can still repair it. The page cache would hide it until the next reboot. The scrubber takes no
+ * locks, and skips files that are trimmed, truncated or purged in the meantime.
  */
 export class Scrubber {
   private readonly options: ScrubberOptions;
   private readonly stopTicking: () => void;
   /** The current pass over all files, or null between passes. */
-  private pass: AsyncGenerator<number, void, undefined> | null = null;
+  private pass: ScrubReads | null = null;
   private nextPassMs = Number.NEGATIVE_INFINITY;
   /** Bytes that may be read now. Negative after a read that exceeded the budget. */
   private budget = 0;
@@ -42,6 +62,12 @@ export class Scrubber {
   private isStopped = false;
   /** The file that the pass has open. */
   private openPath: string | null = null;
+  /** They stay corrupt until they are trimmed, and are reported only once. */
+  private readonly corruptSegments = new WeakSet<Segment>();
+  /** The corrupt metadata files that have not been rewritten yet, by path. */
+  private readonly unrepaired = new Map<string, RewritableFile>();
+  private nextRewriteMs = 0;
+  private hasLoggedCache = false;
 
   constructor(options: ScrubberOptions) {
     this.options = options;
@@ -57,12 +83,18 @@ export class Scrubber {
 
   /** Leaves a file that has been removed, because its space is free only once it is closed. */
   async closeRemoved(): Promise<void> {
-    const { log, snapshots } = this.options;
+    const { snapshots } = this.options;
     const isOpen = (path: string): boolean => path === this.openPath;
     const isListed =
-      log.segments.some(({ path }) => isOpen(path)) ||
+      this.segments.some(({ path }) => isOpen(path)) ||
       snapshots.list().some(({ file }) => isOpen(file));
     if (this.openPath !== null && !isListed) await this.pass?.next();
+  }
+
+  /** Oldest first, including the empty ones, which recovery reads too. */
+  private get segments(): Segment[] {
+    const { log } = this.options;
+    return [...log.segments, ...log.openSegments.slice(1).map(({ segment }) => segment)];
   }
 
   private tick(): void {
@@ -76,6 +108,7 @@ export class Scrubber {
 
   private async spend(): Promise<void> {
     const nowMs = this.options.clock.monotonicMs();
+    if (this.unrepaired.size > 0 && nowMs >= this.nextRewriteMs) await this.rewriteMetadata();
     if (this.pass === null) {
       if (nowMs < this.nextPassMs) return;
       this.nextPassMs = nowMs + PASS_MS;
@@ -92,96 +125,146 @@ export class Scrubber {
   }
 
   /** Yields the size of each read. The history can take hours, so it comes last. */
-  private async *readAll(): AsyncGenerator<number, void, undefined> {
+  private async *readAll(): ScrubReads {
     const { log, snapshots } = this.options;
     await log.listed;
-    const segments = [...log.segments];
+    await this.checkMetadata().catch((error: unknown) => this.warn(error));
+    const { segments } = this;
     // What a restart reads, then what it falls back to, one snapshot at a time.
     for (const info of snapshots.list().toReversed()) {
-      const next = segments.splice(indexAfter(segments, info.slot));
-      yield* this.readSegments(next);
-      yield* this.guarded('snapshot', info.file, (file) => this.readSnapshot(file, info));
+      yield* this.checkSegments(segments.splice(indexAfter(segments, info.slot)));
+      yield* this.checkSnapshot(info);
     }
-    yield* this.readSegments(segments);
+    yield* this.checkSegments(segments);
   }
 
-  private async *readSegments(segments: Segment[]): AsyncGenerator<number, void, undefined> {
-    for (const segment of segments) {
-      yield* this.guarded('log', segment.path, (file) => this.readSegment(file, segment));
+  private async checkMetadata(): Promise<void> {
+    const { superblock, neededFiles, onCorruption } = this.options;
+    for (const files of [superblock, neededFiles.metadataCopies]) {
+      for (const file of await files.findCorrupt()) {
+        this.unrepaired.set(file.path, file);
+        const message = 'the device does not return what was written';
+        onCorruption({ kind: 'metadata', file: file.path, slot: -1, message });
+      }
     }
   }
 
-  private async *guarded(
-    kind: DetectedCorruption['kind'],
-    path: string,
-    read: (file: DiskFile) => AsyncGenerator<number, void, undefined>,
-  ): AsyncGenerator<number, void, undefined> {
-    let file: DiskFile | null = null;
-    // Asked now, because a corrupt snapshot is no longer listed.
-    const place = this.options.isHistory(path) ? { isHistory: true } : {};
+  private async rewriteMetadata(): Promise<void> {
+    const { clock, logger } = this.options;
+    this.nextRewriteMs = clock.monotonicMs() + REWRITE_RETRY_MS;
     try {
-      this.openPath = path;
-      file = await this.options.place.disk.open(path, 'read');
-      yield* read(file);
+      for (const [path, file] of this.unrepaired) {
+        if (!(await this.ownsDirectories())) return;
+        await file.rewrite();
+        this.unrepaired.delete(path);
+        logger.info({ file: path }, 'corruption repaired: the metadata file is replaced');
+      }
     } catch (error) {
-      // The file was trimmed or purged after the pass began.
-      if (isDiskError(error, 'ENOENT') && !this.isMissed(path)) return;
-      const slot = error instanceof StorageError ? error.slot : -1;
-      const damage = { kind, file: path, slot, message: (error as Error).message, ...place };
-      this.options.onCorruption(
-        isDiskError(error, 'ENOENT') ? { ...damage, isMissing: true } : damage,
-      );
+      this.warn(error);
+    }
+  }
+
+  private async *checkSegments(segments: Segment[]): ScrubReads {
+    const { log, place } = this.options;
+    for (const segment of segments) {
+      if (this.corruptSegments.has(segment)) continue;
+      const { rewrites } = log;
+      yield* this.check({
+        kind: 'log',
+        path: segment.path,
+        read: (file) => scrubSegment(place, log, segment, file),
+        isSame: () =>
+          log.rewrites === rewrites && !log.isChanging && this.segments.includes(segment),
+        // `MissingFileRestorer` copies an open segment from its descriptor.
+        isRequired: () => log.isClosed(segment),
+        stopUsing: () => {
+          this.corruptSegments.add(segment);
+          log.noteCorrupt(segment);
+        },
+      });
+    }
+  }
+
+  private checkSnapshot(info: SnapshotInfo): ScrubReads {
+    const { place, snapshots } = this.options;
+    return this.check({
+      kind: 'snapshot',
+      path: info.file,
+      read: (file) => scrubSnapshot(place, file),
+      isSame: () => snapshots.list().includes(info),
+      isRequired: () => snapshots.list().at(-1) === info,
+      // As a fallback, it would allow the log to be trimmed.
+      stopUsing: () => snapshots.forget(info),
+    });
+  }
+
+  private async *check(target: Target): ScrubReads {
+    if ((yield* this.attempt(target)) === null) return;
+    // A read that overlaps a write can fail although the file is intact.
+    const error = yield* this.attempt(target);
+    if (error !== null && (await this.ownsDirectories()) && target.isSame())
+      this.report(target, error);
+  }
+
+  /** Returns the error that ended the reading, or null. */
+  private async *attempt(target: Target): AsyncGenerator<number, Error | null, undefined> {
+    if (!target.isSame()) return null;
+    let file: DiskFile | null = null;
+    try {
+      this.openPath = target.path;
+      file = await this.options.place.disk.open(target.path, 'readDevice');
+      for await (const bytes of target.read(file)) {
+        yield bytes;
+        if (!target.isSame()) break;
+      }
+      if (file.isCached?.() === true) this.logCache(target.path);
+      return null;
+    } catch (error) {
+      return errorOf(error);
     } finally {
-      await file?.close();
+      // The file is read-only, so a failed close loses nothing.
+      await file?.close().catch(() => {});
       this.openPath = null;
     }
   }
 
-  /** Whether a missing file should exist, which points to a disk fault or a manual deletion. */
-  private isMissed(path: string): boolean {
-    const { log, snapshots } = this.options;
-    const newest = snapshots.list().at(-1);
-    return newest?.file === path || log.segments.some((segment) => segment.path === path);
-  }
-
-  private async *readSegment(
-    file: DiskFile,
-    segment: Segment,
-  ): AsyncGenerator<number, void, undefined> {
-    const { log, place } = this.options;
-    const { rewrites } = log;
-    const isSame = (): boolean => log.isClosed(segment) && log.rewrites === rewrites;
-    if (!isSame() || segment.firstSlot === 0) return;
-    const { checksums, clusterId } = place;
-    const from = offsetBefore(segment, segment.firstSlot);
-    const range = { from, to: segment.bytes, previous: null, blockBytes: BLOCK_BYTES };
-    const scan = new SegmentScan({ file, checksums, clusterId, ...range });
-    for (;;) {
-      const { offset } = scan;
-      const found = await scan.next();
-      if (!isSame()) return;
-      if (found === null) break;
-      yield scan.offset - offset;
-    }
-    if (scan.end?.kind !== 'clean') throw unreadable(segment, scan, (scan.tail?.slot ?? 0) + 1);
-  }
-
-  private async *readSnapshot(
-    file: DiskFile,
-    info: SnapshotInfo,
-  ): AsyncGenerator<number, void, undefined> {
-    const { place, snapshots } = this.options;
-    const { checksums, clusterId } = place;
-    try {
-      const { footer, bytes } = await readSnapshotInfo(file, checksums, clusterId);
-      for await (const slice of readSlices(file, checksums, bytes, footer)) {
-        if (!snapshots.list().includes(info)) return;
-        yield slice.length;
-      }
-    } catch (error) {
-      // Stop counting it as a fallback, so that it does not allow the log to be trimmed.
-      snapshots.forget(info);
-      throw error;
+  private report({ kind, path, isRequired, stopUsing }: Target, error: Error): void {
+    const { isHistory, onCorruption } = this.options;
+    const slot = error instanceof StorageError ? error.slot : -1;
+    const found = { kind, file: path, slot, message: error.message };
+    const corruption = isHistory(path) ? { ...found, isHistory: true } : found;
+    if (error instanceof StorageError || isDiskError(error, 'EIO')) {
+      stopUsing();
+      onCorruption(corruption);
+    } else if (!isDiskError(error, 'ENOENT')) {
+      // A lack of descriptors or permissions says nothing about the file's content.
+      this.warn(error);
+    } else if (isRequired()) {
+      // `MissingFileRestorer` notices a missing snapshot only while it is listed.
+      if (kind === 'log') stopUsing();
+      onCorruption({ ...corruption, isMissing: true });
     }
   }
+
+  /** False if the paths may lead to another server's files by now. */
+  private async ownsDirectories(): Promise<boolean> {
+    const { neededFiles } = this.options;
+    return !neededFiles.isDetached && neededFiles.areDirectoriesInPlace().catch(() => false);
+  }
+
+  private logCache(file: string): void {
+    if (this.hasLoggedCache) return;
+    this.hasLoggedCache = true;
+    const message = 'the scrubber cannot bypass the page cache here, and may miss bad sectors';
+    this.options.logger.info({ file }, message);
+  }
+
+  private warn(error: unknown): void {
+    this.options.logger.warn({ error }, 'cannot check or restore the data files');
+  }
+}
+
+async function* scrubSnapshot({ checksums, clusterId }: LogPlace, file: DiskFile): ScrubReads {
+  const { footer, bytes } = await readSnapshotInfo(file, checksums, clusterId);
+  for await (const slice of readSlices(file, checksums, bytes, footer)) yield slice.length;
 }

@@ -578,8 +578,8 @@ export class Storage {
   }
 
   /**
-   * Starts the background scrubber, which rereads closed segments and snapshots at most once a day
-   * until `close`. It only reports corruption; the next start repairs it.
+   * Starts the background scrubber, which reads the files from the device once a day until
+   * `close`. The caller repairs a corrupt log or snapshot, by writing a snapshot.
    */
   scrub(
     onCorruption: (corruption: DetectedCorruption) => void,
@@ -592,6 +592,9 @@ export class Storage {
       log: this.log,
       snapshots: this.snapshots,
       clock: this.options.clock,
+      logger: this.options.logger,
+      superblock: this.superblock,
+      neededFiles: this.neededFiles,
       bytesPerSecond,
       isHistory: (path) => this.parts.reclaimer !== null && history?.has(path) === true,
       onCorruption: (corruption) => {

@@ -1,5 +1,6 @@
 import type { Checksums } from '../io/checksums.ts';
 import type { Disk, DiskFile } from '../io/disk.ts';
+import { differsOnDevice, type RewritableFile } from './device-content.ts';
 import type { DiskSpaceReserve } from './reserve.ts';
 import {
   createSuperblocks,
@@ -34,6 +35,8 @@ export class SuperblockStore {
   private sequence: number;
   /** The latest write. Writes run one at a time. */
   private turn: Promise<unknown> = Promise.resolve();
+  /** The copy that is getting a new file, and is therefore not missing. */
+  private replacing: DiskFile | null = null;
 
   private constructor(place: SuperblockPlace, files: DiskFile[], block: Superblock) {
     this.place = place;
@@ -68,7 +71,10 @@ export class SuperblockStore {
   /** The paths of the copies that were removed or replaced. Updates no longer reach those. */
   async missing(): Promise<string[]> {
     const paths: string[] = [];
-    for (const file of [...this.files]) if (!(await file.isAtPath())) paths.push(file.path);
+    for (const file of [...this.files]) {
+      if (await file.isAtPath()) continue;
+      if (file !== this.replacing && this.files.includes(file)) paths.push(file.path);
+    }
     return paths;
   }
 
@@ -80,15 +86,40 @@ export class SuperblockStore {
   /** Writes the missing copies again from memory. */
   restore(): Promise<void> {
     return this.inTurn(async () => {
-      const { disk, checksums, directory, reserve } = this.place;
-      for (const [copy, lost] of this.files.entries()) {
-        if (await lost.isAtPath()) continue;
-        const { block } = this;
-        await reserve.spend(() => createSuperblocks(disk, checksums, directory, block, [copy]));
-        this.files[copy] = await disk.open(lost.path, 'writeDurable');
-        await lost.close();
-      }
+      for (const file of this.files) if (!(await file.isAtPath())) await this.replace(file);
     });
+  }
+
+  /** The copies that are corrupt on the device. An update does not wait for these reads. */
+  async findCorrupt(): Promise<RewritableFile[]> {
+    const { disk, checksums } = this.place;
+    const found: RewritableFile[] = [];
+    for (const file of this.files) {
+      const { turn } = this;
+      await turn;
+      const expected = encodeSuperblock(checksums, this.block);
+      const differs = (await file.isAtPath()) && (await differsOnDevice(disk, file.path, expected));
+      // An update in the meantime has written all copies again.
+      if (!differs || turn !== this.turn) continue;
+      const rewrite = async (): Promise<void> => {
+        if (this.files.includes(file) && (await file.isAtPath())) await this.replace(file);
+      };
+      found.push({ path: file.path, rewrite: () => this.inTurn(rewrite) });
+    }
+    return found;
+  }
+
+  private async replace(old: DiskFile): Promise<void> {
+    const { disk, checksums, directory, reserve } = this.place;
+    const copy = this.files.indexOf(old);
+    this.replacing = old;
+    try {
+      await reserve.spend(() => createSuperblocks(disk, checksums, directory, this.block, [copy]));
+      this.files[copy] = await disk.open(old.path, 'writeDurable');
+    } finally {
+      this.replacing = null;
+    }
+    await old.close();
   }
 
   /** The durable superblock. */

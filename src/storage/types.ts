@@ -136,8 +136,8 @@ export interface SnapshotHandle extends AnnouncedSnapshot {
 
 /** What a scrubber found. */
 export interface DetectedCorruption {
-  /** A corrupt snapshot is no longer used, so another should be written soon. */
-  readonly kind: 'log' | 'snapshot';
+  /** The scrubber rewrites a metadata file itself. The other kinds need a new snapshot. */
+  readonly kind: 'log' | 'snapshot' | 'metadata';
   readonly file: string;
   /** The first affected slot of the log, or -1 if unknown. */
   readonly slot: number;

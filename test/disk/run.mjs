@@ -1,5 +1,5 @@
 // Faults of the disk under a real server process.
-//   node test/disk/run.mjs [--only full,small,power,errors,damage] [--rounds N] [--seed N]
+//   node test/disk/run.mjs [--only full,small,power,errors,damage,sectors] [--rounds N] [--seed N]
 //        [--binary FILE] [--limit-s N]
 import { writeSync } from 'node:fs';
 import { parseArgs } from 'node:util';
@@ -20,7 +20,14 @@ const { values: options } = parseArgs({
 writeSync(2, `seed ${options.seed}\n`);
 const { binary } = options;
 const parameters = { binary, seed: Number(options.seed), rounds: Number(options.rounds) };
-for (const name of chosen(options.only, ['damage', 'errors', 'full', 'small', 'power'])) {
+for (const name of chosen(options.only, [
+  'damage',
+  'errors',
+  'full',
+  'small',
+  'power',
+  'sectors',
+])) {
   testWithReport(name, { timeout: options['limit-s'] * 1000 }, async (report) => {
     const part = await import(`./${name}.mjs`);
     await part.run(report, parameters);

@@ -6,7 +6,7 @@ import { silentLogger } from '../../io/logger.ts';
 import { NodeChecksums } from '../../io/node/checksums.ts';
 import { NodeClock } from '../../io/node/clock.ts';
 import { NodeDisk } from '../../io/node/disk.ts';
-import { type CheckReport, checkStorage, type StorageProblem } from '../../storage/check.ts';
+import type { CheckReport, StorageProblem } from '../../storage/check.ts';
 import { pathsOf } from '../../storage/files.ts';
 import { openStorage } from '../../storage/storage.ts';
 import type { RecoveryReport } from '../../storage/types.ts';
@@ -19,6 +19,10 @@ import {
   printWarning,
   type Terminal,
 } from '../terminal.ts';
+import { checkDevice, type DeviceCheckReport } from './check-device.ts';
+
+const NOT_FROM_DEVICE =
+  'Direct reads are unavailable here, so the page cache may hide bad sectors.';
 
 export interface CheckArguments {
   readonly dataLogDir?: string;
@@ -42,7 +46,7 @@ export async function runCheck(
   const place: Directories = dataLogDir === undefined ? { dataDir } : { dataDir, dataLogDir };
   let report = await checkAlone(place);
   let loss: RecoveryReport | null = null;
-  if (options.acceptLoss === true && !isWhole(report)) {
+  if (options.acceptLoss === true && !isWhole(report) && !report.isIntactInCache) {
     // A log that is kept elsewhere must not be taken for one that is lost.
     if (report.segments === 0 && dataLogDir === undefined) {
       printFailure(terminal, noLogAdvice(dataDir));
@@ -70,7 +74,7 @@ function noLogAdvice(dataDir: string): string {
 }
 
 /** Checks under the lock of the directory: what a running server appends would look torn. */
-async function checkAlone(place: Directories): Promise<CheckReport> {
+async function checkAlone(place: Directories): Promise<DeviceCheckReport> {
   const disk = new NodeDisk();
   const lock = await disk.lock(pathsOf(place.dataDir).own).catch((error: unknown) => {
     // A read-only copy of the data needs no lock.
@@ -78,7 +82,7 @@ async function checkAlone(place: Directories): Promise<CheckReport> {
     return null;
   });
   try {
-    return await checkStorage(disk, { ...place, checksums: new NodeChecksums() });
+    return await checkDevice(place);
   } finally {
     await lock?.release();
   }
@@ -115,13 +119,14 @@ function asJson(value: unknown): string {
 
 function reportAsJson(
   dataDir: string,
-  report: CheckReport,
+  report: DeviceCheckReport,
   loss: RecoveryReport | null,
 ): Record<string, unknown> {
   const { identity } = report;
   return {
     dataDir,
     whole: isWhole(report),
+    readFromDevice: report.isFromDevice,
     clusterId: identity === null ? null : hexOf(identity.clusterId),
     replicaId: identity === null ? null : hexOf(identity.replicaId),
     files: report.files,
@@ -145,7 +150,7 @@ function reportAsJson(
 
 function printReport(
   dataDir: string,
-  report: CheckReport,
+  report: DeviceCheckReport,
   loss: RecoveryReport | null,
   terminal: Terminal,
 ): void {
@@ -155,6 +160,7 @@ function printReport(
     : paint(colours, 'red', 'corrupt');
   terminal.out(`${dataDir}: ${verdict}\n`);
   terminal.out(columns(summary(report).map(([name, text]) => [`  ${name}`, text])));
+  if (!report.isFromDevice) terminal.out(`  ${NOT_FROM_DEVICE}\n`);
   for (const problem of report.problems) terminal.out(problemLine(problem, colours));
   for (const file of loss?.lossFiles ?? []) {
     terminal.out(`  ${paint(colours, 'yellow', 'truncated')}, removed bytes saved in ${file}\n`);

@@ -5,6 +5,7 @@ import {
   type DiskErrorCode,
   type DiskFile,
   type DiskSpace,
+  isReadOnly,
   type OpenMode,
 } from '../disk.ts';
 import { type Choose, SimInode } from './inode.ts';
@@ -350,6 +351,11 @@ export class SimDisk implements Disk {
     this.inodeOf(path).damage((bytes) => bytes.fill(0, from, to));
   }
 
+  /** Fills the sector that holds byte `at` on the device. Ordinary reads see that after a reboot. */
+  corruptDevice(path: string, at: number, fill: number): void {
+    this.inodeOf(path).corruptDevice(at, fill);
+  }
+
   /** A misdirected write: bytes for one offset of the file end up at another. */
   misdirect(path: string, from: number, to: number, bytes: number): void {
     this.inodeOf(path).damage((content) => content.copyWithin(to, from, from + bytes));
@@ -423,7 +429,7 @@ class SimFile implements DiskFile {
   }
 
   private take(buffers: readonly Uint8Array[], position: number): number {
-    if (this.mode === 'read' || this.isClosed) throw failure('OTHER', 'write', this.path);
+    if (isReadOnly(this.mode) || this.isClosed) throw failure('OTHER', 'write', this.path);
     const offered = buffers.reduce((sum, buffer) => sum + buffer.length, 0);
     const taken = this.disk.shorten(offered);
     const growth = position + taken - this.inode.size;
@@ -455,7 +461,11 @@ class SimFile implements DiskFile {
   }
 
   read(target: Uint8Array, position: number): Promise<number> {
-    return this.disk.perform('read', this.path, () => this.inode.read(target, position));
+    const { inode, mode } = this;
+    const isUncached = mode === 'readDirect' || mode === 'readDevice';
+    return this.disk.perform('read', this.path, () =>
+      isUncached ? inode.readDevice(target, position) : inode.read(target, position),
+    );
   }
 
   sync(): Promise<void> {

@@ -18,6 +18,8 @@ export class SimInode {
    * them as they were written, and no sync tries them again.
    */
   private readonly refused = new Set<number>();
+  /** Sectors that are corrupt on the device, and intact in the page cache. */
+  private readonly corrupt = new Set<number>();
 
   content(): Uint8Array {
     return this.bytes.slice(0, this.size);
@@ -40,6 +42,24 @@ export class SimInode {
     return part.length;
   }
 
+  /** As O_DIRECT on Linux, which writes dirty pages back before it reads. */
+  readDevice(target: Uint8Array, at: number): number {
+    const count = this.read(target, at);
+    for (const sector of this.corrupt) {
+      if ([this.dirty, ...this.syncing].some((sectors) => sectors.has(sector))) continue;
+      const from = Math.max(at, sector * SECTOR_BYTES);
+      const to = Math.min(at + count, (sector + 1) * SECTOR_BYTES);
+      if (from < to) target.set(this.durable.subarray(from, to), from - at);
+    }
+    return count;
+  }
+
+  corruptDevice(at: number, fill: number): void {
+    const sector = sectorOf(at);
+    this.durable.fill(fill, sector * SECTOR_BYTES, (sector + 1) * SECTOR_BYTES);
+    this.corrupt.add(sector);
+  }
+
   /**
    * Starts a sync of the writes so far, and returns the function that completes it. Until then a
    * crash may lose any part of them. Later writes are not included.
@@ -55,6 +75,7 @@ export class SimInode {
       for (const sector of sectors) {
         copySector(this.bytes, this.durable, sector);
         this.refused.delete(sector);
+        this.corrupt.delete(sector);
       }
       this.durableSize = Math.max(this.durableSize, size);
     };
@@ -96,16 +117,21 @@ export class SimInode {
       copySector(durable, copy.durable, sector);
       copy.refused.add(sector);
     }
+    for (const sector of this.corrupt) {
+      copySector(durable, copy.durable, sector);
+      copy.corrupt.add(sector);
+    }
     return copy;
   }
 
-  /** Silently corrupts the bytes on the device. */
+  /** Silently corrupts the bytes, on the device and in the page cache. */
   damage(change: (bytes: Uint8Array) => void): void {
     change(this.bytes.subarray(0, this.size));
     this.durable = this.bytes.slice();
     this.durableSize = this.size;
     this.dirty.clear();
     this.refused.clear();
+    this.corrupt.clear();
     for (const sectors of this.syncing) sectors.clear();
   }
 

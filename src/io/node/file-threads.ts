@@ -23,13 +23,26 @@ const { parentPort, workerData } = require('node:worker_threads');
 parentPort.on('message', ([name, args]) => {
   try {
     if (name === 'read' || name === 'write') args.splice(1, 0, workerData, 0);
-    const result = fs[name + 'Sync'](...args);
+    const result = name === 'read' ? read(...args) : fs[name + 'Sync'](...args);
     const isStats = name.includes('stat');
     parentPort.postMessage([null, isStats ? plain(result) : result]);
   } catch ({ message, code, errno, syscall, path }) {
     parentPort.postMessage([{ message, code, errno, syscall, path }]);
   }
 });
+function read(fd, target, from, length, position) {
+  try {
+    return fs.readSync(fd, target, from, length, position);
+  } catch (error) {
+    if (error.code !== 'EINVAL') throw error;
+  }
+  // O_DIRECT needs aligned memory, and V8 maps a resizable buffer as whole pages.
+  const pages = new Uint8Array(new ArrayBuffer(length, { maxByteLength: length }));
+  const count = fs.readSync(fd, pages, 0, length, position);
+  target.set(pages.subarray(0, count), from);
+  pages.buffer.resize(0);
+  return count;
+}
 function plain(stats) {
   const copy = {};
   for (const key of Object.keys(stats)) if (typeof stats[key] === 'number') copy[key] = stats[key];

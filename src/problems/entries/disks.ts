@@ -93,7 +93,8 @@ export const DISKS: Entries = {
   'snapshot-failed': {
     steps: [SEE_DISK_FULL],
     clients: 'No change, but the transaction log grows until a snapshot succeeds.',
-    causes: "The snapshot did not fit on the server's disk or in its disk quota.",
+    causes:
+      "The snapshot did not fit on the server's disk or in its disk quota, or an I/O error interrupted a repair.",
     alerts: ['QuollSnapshotsFailing'],
     logs: ['disk full: cannot write a snapshot, so the log is not trimmed'],
     see: [FULL],
@@ -186,6 +187,8 @@ export const DISKS: Entries = {
       'The background check of the files (the scrubber), or a read of the log, has found a checksum mismatch. A server that finds corruption in its log at startup does not vote until its peers have repaired the log.',
     alerts: ['QuollCorruptionFound'],
     logs: [
+      'corrupt metadata file: writing it again',
+      'cannot write the snapshot for a repair',
       'corrupt snapshot: writing a new one',
       'corrupt transaction log: writing a snapshot to replace it',
       'corrupt transaction log, already covered by a snapshot',

@@ -1,37 +1,10 @@
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
-import { silentLogger } from '../../io/logger.ts';
 import { Err, Op } from '../../protocol/constants.ts';
 import { setBody } from '../../server/server.test-helper.ts';
-import type { DetectedCorruption } from '../../storage/types.ts';
 import { TestRun } from '../../test-kit/running-server.test-helper.ts';
-import { handleCorruption } from './corruption.ts';
-
-/** The actions that a corruption report triggers. */
-function done(damage: Partial<DetectedCorruption>): string[] {
-  const all: string[] = [];
-  handleCorruption(
-    { kind: 'log', file: 'f', slot: 12, message: 'bad checksum', ...damage },
-    {
-      logger: { ...silentLogger, error: () => all.push('said') },
-      snapshotSlot: () => 10,
-      writeSnapshot: () => all.push('snapshot'),
-    },
-  );
-  return all;
-}
 
 describe('corruption that a running server finds', () => {
-  it('is repaired by a snapshot of the state in memory', () => {
-    for (const damage of [{}, { slot: -1 }, { kind: 'snapshot', slot: 10 } as const]) {
-      expect(done(damage)).toEqual(['said', 'snapshot']);
-    }
-  });
-
-  it('in the log before a snapshot is only logged', () => {
-    expect(done({ slot: 10 })).toEqual(['said']);
-  });
-
   it('is found by scrubbing, and a corrupt snapshot is rewritten', async () => {
     const lines = ['snapSizeLimitInKb=1'];
     const run = await TestRun.start(lines);

@@ -1,35 +1,98 @@
+import type { Clock } from '../../io/clock.ts';
 import type { Logger } from '../../io/logger.ts';
+import { startTask } from '../../io/scheduler.ts';
+import type { Replica } from '../../replica/replica.ts';
+import type { Snapshotter } from '../../replica/snapshotter.ts';
+import type { Storage } from '../../storage/storage.ts';
 import type { DetectedCorruption } from '../../storage/types.ts';
 
-export interface CorruptionOptions {
+export interface CorruptionRepairOptions {
+  readonly clock: Clock;
   readonly logger: Logger;
-  /** The slot of the newest valid snapshot. This server does not need the log before it. */
-  readonly snapshotSlot: () => number;
-  readonly writeSnapshot: () => void;
+  readonly storage: Storage;
+  readonly replica: Replica;
+  readonly snapshotter: Snapshotter;
+  /** Starts a requested snapshot, unless a slot is being applied. */
+  readonly startSnapshot: () => void;
 }
 
 /**
- * Handles corruption that a running server finds. The state in memory is intact, so a new snapshot
+ * Repairs corruption that a running server finds. The state in memory is intact, so a new snapshot
  * replaces the lost data, also for peers that request it. A member must not restart and repair its
  * log from peers instead: a corrupt log cannot vote, so with one of three servers down no leader
  * could be elected.
+ *
+ * Recovery skips a corrupt segment only if a later one has an entry, so an idle server proposes an
+ * entry without effect. A snapshot must cover that entry, which is then decided and synced.
  */
-export function handleCorruption(corruption: DetectedCorruption, options: CorruptionOptions): void {
-  const { logger, snapshotSlot, writeSnapshot } = options;
-  const { kind, file, slot, message } = corruption;
-  const fields = { file, slot, reason: message };
-  if (corruption.isHistory === true) {
-    logger.error(fields, 'corrupt file in the history: undo may not reach it; check the disk');
-    return;
+export class CorruptionRepair {
+  private readonly options: CorruptionRepairOptions;
+  /** Null unless a repair is in progress. */
+  private stopTicking: (() => void) | null = null;
+
+  constructor(options: CorruptionRepairOptions) {
+    this.options = options;
   }
-  if (kind === 'log' && slot >= 0 && slot <= snapshotSlot()) {
-    logger.error(fields, 'corrupt transaction log, already covered by a snapshot; check the disk');
-    return;
+
+  handle({ kind, file, slot, message, isHistory }: DetectedCorruption): void {
+    const { logger } = this.options;
+    const fields = { file, slot, reason: message };
+    if (isHistory === true) {
+      logger.error(fields, 'corrupt file in the history: undo may not reach it; check the disk');
+    } else if (kind === 'metadata') {
+      logger.error(fields, 'corrupt metadata file: writing it again; check the disk');
+    } else if (kind === 'snapshot') {
+      logger.error(fields, 'corrupt snapshot: writing a new one; check the disk');
+      this.begin();
+    } else if (this.isLogCovered) {
+      logger.error(
+        fields,
+        'corrupt transaction log, already covered by a snapshot; check the disk',
+      );
+    } else {
+      logger.error(
+        fields,
+        'corrupt transaction log: writing a snapshot to replace it; check the disk and take a backup',
+      );
+      this.begin();
+    }
   }
-  const what =
-    kind === 'log'
-      ? 'corrupt transaction log: writing a snapshot to replace it; check the disk and take a backup'
-      : 'corrupt snapshot: writing a new one; check the disk';
-  logger.error(fields, what);
-  writeSnapshot();
+
+  /** Leaves an unfinished repair to the last snapshot of the shutdown. */
+  stop(): void {
+    if (this.stopTicking === null) return;
+    this.stopTicking();
+    if (!this.isLogCovered) this.options.snapshotter.requestRepair();
+  }
+
+  private get isLogCovered(): boolean {
+    const { log, snapshots } = this.options.storage;
+    return snapshots.newestSlot >= (log.slotAfterCorruption ?? Number.POSITIVE_INFINITY);
+  }
+
+  private begin(): void {
+    const { clock, snapshotter } = this.options;
+    // The first snapshot does not wait for the new entry, which needs a leader.
+    snapshotter.requestRepair();
+    this.stopTicking ??= startTask(clock, 'corruptionRepair', () => this.step());
+    this.step();
+  }
+
+  private step(): void {
+    const { logger, storage, replica, snapshotter, startSnapshot } = this.options;
+    const slot = storage.log.slotAfterCorruption;
+    if (slot === null) {
+      if (replica.hasLeader && !replica.hasOwnCommands) replica.commands.noOp();
+    } else if (!this.isLogCovered && !snapshotter.owesRepair && replica.state.slot >= slot) {
+      snapshotter.requestRepair();
+    }
+    if (snapshotter.owesRepair) {
+      // `startSnapshotRetry` repeats a failed snapshot, with pauses.
+      if (!snapshotter.isFailing) startSnapshot();
+    } else if (this.isLogCovered) {
+      this.stopTicking?.();
+      this.stopTicking = null;
+      logger.info({}, 'corruption repaired: a restart no longer needs the corrupt files');
+    }
+  }
 }

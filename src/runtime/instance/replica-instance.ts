@@ -11,12 +11,12 @@ import type { Replica } from '../../replica/replica.ts';
 import { Snapshotter } from '../../replica/snapshotter.ts';
 import { ClientPort } from '../../server/client-port.ts';
 import type { ServerContext } from '../../server/context.ts';
-import type { DetectedCorruption, SnapshotHandle } from '../../storage/types.ts';
+import type { SnapshotHandle } from '../../storage/types.ts';
 import { createArchiver } from '../archive/archiver.ts';
 import type { ClientListener } from '../client-listener.ts';
 import { createContext, loadOf } from '../context.ts';
 import { ChangeFileBudget } from '../disk/change-file-budget.ts';
-import { handleCorruption } from '../disk/corruption.ts';
+import { CorruptionRepair } from '../disk/corruption.ts';
 import { DeletedFileMonitor } from '../disk/deleted-file-monitor.ts';
 import { requestOptionalSnapshot } from '../disk/optional-snapshot.ts';
 import { DiskFaultPolicy } from '../disk/policy.ts';
@@ -270,7 +270,7 @@ export class ReplicaInstance {
       (which) => this.clientPort.drop(which),
       () => status.service(),
     );
-    this.options.storage.scrub((corruption) => this.onCorruption(corruption));
+    this.startScrubber();
     this.startChecks();
     this.reaper.start();
     this.startArchiver();
@@ -524,14 +524,21 @@ export class ReplicaInstance {
     role.local?.follow(isCurrent ? membership : null, listener, () => void this.gossip?.rebind());
   }
 
-  private onCorruption(corruption: DetectedCorruption): void {
-    if (this.ended || this.restarting !== null) return;
+  private startScrubber(): void {
     const { io, storage, status } = this.options;
-    if (corruption.isMissing !== true) status.corruptFiles.add(corruption.file);
-    handleCorruption(corruption, {
+    const repair = new CorruptionRepair({
+      clock: io.clock,
       logger: io.logger,
-      snapshotSlot: () => storage.snapshots.newestSlot,
-      writeSnapshot: () => this.repairWithSnapshot(),
+      storage,
+      replica: this.replica,
+      snapshotter: this.snapshotter,
+      startSnapshot: () => this.snapshotIfDue(),
+    });
+    this.stops.push(() => repair.stop());
+    storage.scrub((corruption) => {
+      if (this.ended || this.restarting !== null) return;
+      if (corruption.isMissing !== true) status.corruptFiles.add(corruption.file);
+      repair.handle(corruption);
     });
   }
 

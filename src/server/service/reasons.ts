@@ -472,7 +472,7 @@ export const REASONS: Readonly<Record<ReasonCode, ReasonRow>> = {
   },
   'snapshot-failed': {
     ...WARNING,
-    message: 'its last snapshot found no disk space, so the log is not trimmed',
+    message: 'its last snapshot could not be written, so the log is not trimmed',
     advice:
       'Free space in its dataDir, or raise its disk quota. It then tries again by itself; "quoll backup" from this server does so at once.',
   },
@@ -584,7 +584,7 @@ export const REASONS: Readonly<Record<ReasonCode, ReasonRow>> = {
   },
   'corrupt-data': {
     ...NOTE,
-    message: 'it has found a corrupt snapshot or transaction log in the last 24 hours',
+    message: 'it has found a corrupt data file in the last 24 hours',
     advice:
       'Leave it running, so that it can replace the file from its memory or its peers. Its log names the file. Then take a backup, and replace the disk.',
   },

@@ -23,6 +23,7 @@ export type Scenario =
   | 'slow'
   | 'long-use'
   | 'outage'
+  | 'bad-sector'
   | 'sick-leader'
   | 'all-sick'
   | 'verdicts'

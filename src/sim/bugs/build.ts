@@ -1,6 +1,7 @@
 import { errorOf } from '../../base/error-of.ts';
 import { runArchive } from '../archive/scenario.test-helper.ts';
 import { drawOptions, type Options } from '../options.ts';
+import { runBadSector } from '../scenarios/bad-sector.test-helper.ts';
 import { runChanges } from '../scenarios/changes.test-helper.ts';
 import { runRule } from '../scenarios/joining-rules.test-helper.ts';
 import { runLongUse } from '../scenarios/long-use.test-helper.ts';
@@ -27,6 +28,7 @@ const SCENARIOS: Readonly<
   slow: runSlow,
   'long-use': runLongUse,
   outage: runOutage,
+  'bad-sector': runBadSector,
   'sick-leader': runSickLeader,
   'all-sick': runAllSick,
   archive: runArchive,

@@ -147,6 +147,21 @@ export const STORAGE_BUGS: readonly PlantedBug[] = [
     focus: { ...PROCESSES_DIE, lines: SMALL_SNAPSHOTS },
   },
   {
+    name: 'the scrubber reads the page cache',
+    isFast: true,
+    layer,
+    breaks: 'a bad sector is repaired while the data is still in memory',
+    edits: [edit('storage/scrubber.ts', "'readDevice'", "'read'")],
+    scenario: 'bad-sector',
+  },
+  {
+    name: 'the repair of the active segment only writes a snapshot',
+    layer,
+    breaks: 'a restart after a repair reads no corrupt segment',
+    edits: [edit('runtime/disk/corruption.ts', 'replica.commands.noOp();', '{}')],
+    scenario: 'bad-sector',
+  },
+  {
     name: 'connections outlive the installation of a snapshot',
     layer,
     breaks: 'a connected client misses no watch event',
