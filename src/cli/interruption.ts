@@ -8,7 +8,7 @@ import { finishErrorOutput } from './terminal.ts';
 const WINDOWS_CONTROL_C_EXIT = -1_073_741_510;
 
 interface Interruption {
-  /** The signal that has left the current command unfinished. */
+  /** The signal that the current command has received. It may have completed nevertheless. */
   signal: NodeJS.Signals | null;
   /** Prints the `--json` error of a command that ends without returning. */
   report: () => void;

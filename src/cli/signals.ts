@@ -65,19 +65,22 @@ export async function withSignals<T>(
  * Lets the listeners run for a signal that has arrived, which removing them would discard. Node.js
  * reads signals in the poll phase of its event loop, and one lies between any two immediates.
  */
-export async function deliverSignals(): Promise<void> {
+async function deliverSignals(): Promise<void> {
   await setImmediate();
   await setImmediate();
 }
 
-/** Ctrl-C may cause the failure itself, by ending a tunnel or the other end of a pipe. */
-async function withLateSignals<T>(result: Promise<T>): Promise<T> {
-  try {
-    return await result;
-  } catch (error) {
-    await deliverSignals();
-    throw error;
-  }
+/**
+ * A signal may arrive together with the last reply. Ctrl-C may also cause a failure itself, by
+ * ending a tunnel or the other end of a pipe.
+ */
+function withLateSignals<T>(result: Promise<T>): Promise<T> {
+  return result.finally(deliverSignals);
+}
+
+/** SIGINT takes precedence, because only it changes how the process ends. */
+function noteSignal(signal: NodeJS.Signals): void {
+  if (interruption.signal !== 'SIGINT') interruption.signal = signal;
 }
 
 /** A stop signal aborts the signal, so that `work` can stop cleanly. */
@@ -87,19 +90,11 @@ export function abortable<T>(work: (signal: AbortSignal) => Promise<T>): Promise
   return withSignals(STOP_SIGNALS, stop, () => work(abort.signal));
 }
 
-/** Like `abortable`. If `work` then fails, the command counts as interrupted by that signal. */
-export async function interruptible<T>(work: (signal: AbortSignal) => Promise<T>): Promise<T> {
-  const received = new Set<NodeJS.Signals>();
-  try {
-    return await withSignals(
-      STOP_SIGNALS,
-      (signal) => received.add(signal),
-      () => withLateSignals(abortable(work)),
-    );
-  } catch (error) {
-    interruption.signal = STOP_SIGNALS.find((one) => received.has(one)) ?? null;
-    throw error;
-  }
+/** Like `abortable`, but the signal also stops the calling script, even if `work` completes. */
+export function interruptible<T>(work: (signal: AbortSignal) => Promise<T>): Promise<T> {
+  return withSignals(STOP_SIGNALS, noteSignal, () =>
+    abortable((signal) => withLateSignals(work(signal))),
+  );
 }
 
 export function interruptedError(): CommandError {
@@ -108,7 +103,18 @@ export function interruptedError(): CommandError {
 
 /** If a stop signal arrives while `work` runs, calls `cleanUp`, and then lets the signal act. */
 export function withCleanup<T>(cleanUp: () => void, work: () => Promise<T>): Promise<T> {
+  let isComplete = false;
+  const complete = async (): Promise<T> => {
+    const result = await work();
+    isComplete = true;
+    return result;
+  };
   const onSignal = (signal: NodeJS.Signals): void => {
+    // Nothing is left to clean up, and the command has yet to print its result.
+    if (isComplete) {
+      noteSignal(signal);
+      return;
+    }
     cleanUp();
     const isEnd = signal === 'SIGINT' && process.listenerCount(signal) === 1 && canEndBySignal();
     if (isEnd) interruption.report();
@@ -117,5 +123,5 @@ export function withCleanup<T>(cleanUp: () => void, work: () => Promise<T>): Pro
     if (isEnd) endByInterrupt();
     else raise(signal);
   };
-  return withSignals(STOP_SIGNALS, onSignal, () => withLateSignals(work()));
+  return withSignals(STOP_SIGNALS, onSignal, () => withLateSignals(complete()));
 }

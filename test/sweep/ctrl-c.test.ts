@@ -17,7 +17,7 @@ beforeEach((context) => skipOnWindows(context, 'signals'));
 
 function start(program: string, args: string[], stderr: number | 'pipe' = 'pipe') {
   const env = { ...process.env, QUOLL_BIN: BIN };
-  const child = spawn(program, args, { env, stdio: ['pipe', 'ignore', stderr] });
+  const child = spawn(program, args, { env, stdio: ['pipe', 'pipe', stderr] });
   onTestFinished(() => void child.kill('SIGKILL'));
   return { child, ended: once(child, 'exit') };
 }
@@ -64,6 +64,38 @@ it.each([
   SweepTestbed.with([], async (testbed) => {
     expect((await stopped(testbed, line, signal, script)).end).toEqual(expected);
     expect(await testbed.zk.exists('/second')).not.toBeNull();
+  }),
+);
+
+it.each([
+  'mv PATH PATH-moved',
+  'acl PATH --set world:anyone:ra',
+  'undo PATH --from DIR --until ZXID --yes',
+  'load DUMP PATH-loaded',
+])('%s prints its result after Ctrl-C in its last write, and ends by SIGINT', (line) =>
+  SweepTestbed.with([], async (testbed) => {
+    const { zk, relay, dataDir } = testbed;
+    const run = async (path: string, signalAt: number) => {
+      await zk.create(path, 'old');
+      const words = { DIR: dataDir, ZXID: await testbed.zxid(), DUMP: testbed.file('dump') };
+      await zk.setData(path, 'new');
+      await testbed.asSuper('dump', path, words.DUMP);
+      const args = line
+        .split(' ')
+        .map((word) => words[word as keyof typeof words] ?? word.replace('PATH', path));
+      const target = ['--server', relay.address, '--auth', login('super')];
+      const { child, ended } = start(process.execPath, [BIN, ...args, ...target]);
+      let writes = 0;
+      relay.onWrite = () => {
+        if (++writes === signalAt) child.kill('SIGINT');
+        return 'pass';
+      };
+      return { out: await text(child.stdout as NodeJS.ReadableStream), end: await ended, writes };
+    };
+    const whole = await run('/one', 0);
+    expect([whole.end, whole.out]).toEqual([[0, null], expect.stringMatching(/\b1\b/)]);
+    const { end, out } = await run('/two', whole.writes);
+    expect([end, out]).toEqual([BY_SIGINT, whole.out.replaceAll('/one', '/two')]);
   }),
 );
 

@@ -112,7 +112,8 @@ async function runShell(
       // Twice the request size leaves space for base64.
       for await (const line of scriptLines(stdio.stdin, 2 * args.maxRequestBytes)) {
         await shell.runLine(line);
-        if (interruption.signal !== null) break;
+        // Even if this line has completed, the rest of the script has not run.
+        if (interruption.signal !== null) return shell.exitCode || ExitCode.unexpected;
         if (shell.hasQuit || (args.failFast && shell.exitCode !== ExitCode.ok)) break;
       }
     }

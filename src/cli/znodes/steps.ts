@@ -9,7 +9,7 @@ import type { ListOptions } from '../../subtree/read.ts';
 import { isWriting, type PhaseProgress } from '../../subtree/steps.ts';
 import { CommandError } from '../exit-code.ts';
 import { withProgress } from '../progress.ts';
-import { deliverSignals, interruptible } from '../signals.ts';
+import { interruptible } from '../signals.ts';
 
 const LABELS: Readonly<Record<PhaseProgress['phase'], string>> = {
   read: 'reading',
@@ -46,7 +46,7 @@ export async function withSteps<T>(
   finishing = '',
 ): Promise<T> {
   let reached = '';
-  const run = async (signal: AbortSignal, show: OnProgress): Promise<T> => {
+  const run = async (signal: AbortSignal, show: OnProgress) => {
     const onProgress = ({ phase, done, total }: PhaseProgress): void => {
       if (isWriting({ phase })) reached = ` (${LABELS[phase]}: at least ${done} of ${total})`;
       // A new text is drawn at once, so the count changes in steps.
@@ -54,15 +54,13 @@ export async function withSteps<T>(
       show({ step: LABELS[phase] + soFar, done, total: total ?? 0 });
     };
     const result = await work({ signal, onProgress, heapBytesMax: inputHeapBytes() });
-    // After a signal during the last read, the command must not go on to its writes.
-    if (finishing === '' && reached === '') {
-      await deliverSignals();
-      signal.throwIfAborted();
-    }
-    return result;
+    return { result, signal };
   };
   try {
-    return await interruptible((signal) => withProgress((show) => run(signal, show)));
+    const ended = await interruptible((signal) => withProgress((show) => run(signal, show)));
+    // After a signal during the last read, the command must not go on to its writes.
+    if (finishing === '' && reached === '') ended.signal.throwIfAborted();
+    return ended.result;
   } catch (error) {
     if (finishing === '' || (reached === '' && !isInDoubt(error))) throw error;
     const advice = `it may be partly done${reached}; finish it with ${finishing}`;
