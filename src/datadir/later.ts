@@ -3,7 +3,10 @@ import { openEntry } from '../replica/pipeline/applier.ts';
 import type { Effects } from '../state/effects.ts';
 import type { State } from '../state/state.ts';
 import { StorageError } from '../storage/errors.ts';
+import type { OnProgress } from './progress.ts';
 import type { ReplayLog } from './stored-log.ts';
+
+export const LATER_STEP = 'looking for later sequence numbers';
 
 export interface LaterObserver {
   effectsOf(state: State): Effects;
@@ -19,6 +22,7 @@ export async function visitLater(
   log: ReplayLog,
   zxid: number,
   observer: LaterObserver,
+  onProgress?: OnProgress,
 ): Promise<string[]> {
   const warnings: string[] = [];
   const earlier = log.bases.filter((base) => base.zxid <= zxid).reverse();
@@ -32,6 +36,8 @@ export async function visitLater(
       const effects = observer.effectsOf(state);
       try {
         for await (const entries of log.entries(base)) {
+          const progress = log.progressAt?.(slot, base);
+          if (progress) onProgress?.({ step: LATER_STEP, ...progress });
           for (const entry of entries) {
             const batch = new Reader();
             openEntry(batch, entry);

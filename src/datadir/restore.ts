@@ -184,7 +184,7 @@ async function loadDirectory(
   const log = await StoredLogReader.open(options, dataDir, dataLogDir);
   const { base, state, end, endsEarly } = await replayUntil(
     { log, name: dataDir, until },
-    'Use a server with a longer history in "quoll status", or a backup',
+    'Use a server with a longer history in "quoll status", or a backup. To keep more history from now on, raise quoll.undoBytes',
     options.onProgress,
   );
   const parent = { clusterId: log.clusterId, end, decidedSlot: base.slot, position: null };
@@ -207,9 +207,13 @@ export async function replayUntil(
   const { base, state } = start;
   let end: Anchor = base;
   let endsEarly = Number.isFinite(limit.timeMs);
+  const next = log.bases.find(
+    ({ zxid, timeMs }) => zxid > limit.zxid || (timeMs ?? 0) > limit.timeMs,
+  );
   // Nothing is read beyond the limit, where the log may be corrupt.
   for await (const entries of state.zxid < limit.zxid ? log.entries(base) : []) {
-    onProgress?.({ step: `replaying the log of ${name}`, done: 0, total: 0 });
+    const progress = log.progressAt?.(end.slot, base, next);
+    onProgress?.({ step: `replaying the log of ${name}`, done: 0, total: 0, ...progress });
     const last = entries.findIndex((entry) => !applyUpTo(state, entry, limit));
     const { slot, hash } = (last < 0 ? entries.at(-1) : entries[last - 1]) ?? end;
     end = { slot, hash: hash.slice() };

@@ -16,6 +16,7 @@ import { readSnapshotInfo, SNAPSHOT_EXTENSION } from '../storage/snapshot-file.t
 import { readFirstSlice, readSlices } from '../storage/snapshot-reader.ts';
 import { readSuperblocks } from '../storage/superblock.ts';
 import type { LogEntry } from '../storage/types.ts';
+import type { TaskProgress } from './progress.ts';
 import { randomSeedOf } from './recover.ts';
 import { logDirOf } from './set-aside.ts';
 import { type Pause, SnapshotLoader } from './snapshot-loader.ts';
@@ -47,6 +48,8 @@ export interface ReplayLog {
   load(candidates: readonly ReplayBase[]): Promise<{ base: ReplayBase; state: State }>;
   /** The entries after a loaded base, in batches. */
   entries(base: Anchor): AsyncIterable<LogEntry[]>;
+  /** How far a replay from `base` to `end`, or to the last entry, is at `slot`. */
+  progressAt?(slot: number, base: Anchor, end?: Anchor): Omit<TaskProgress, 'step'>;
 }
 
 /** Reads Quoll's snapshots and log without locking or writing, so the server may be running. */
@@ -165,6 +168,13 @@ export class StoredLogReader implements ReplayLog {
   private skipSnapshot(error: unknown): void {
     if (!(error instanceof StorageError) || error.kind !== 'damage') throw error;
     this.warnings.push(`skipped snapshot ${error.finding}`);
+  }
+
+  /** Counts segments, because the last slot is unknown, and entries differ much more in size. */
+  progressAt(slot: number, base: Anchor, end?: Anchor): Omit<TaskProgress, 'step'> {
+    const first = firstNeeded(this.segments, base.slot);
+    const last = firstNeeded(this.segments, end?.slot ?? Number.POSITIVE_INFINITY);
+    return { done: firstNeeded(this.segments, slot) - first, total: last - first + 1 };
   }
 
   /** The entries after `base`, in batches. The last ones of a member may be undecided. */

@@ -38,7 +38,11 @@ export interface SourceArguments extends ArchiveArguments {
 }
 
 /** Replays what a log has after a zxid. Returns warnings. */
-type LaterLog = (zxid: number, observer: LaterObserver) => Promise<string[]>;
+type LaterLog = (
+  zxid: number,
+  observer: LaterObserver,
+  onProgress: OnProgress,
+) => Promise<string[]>;
 
 /** A backup, an archive or a data directory, ready to be read. */
 export interface OpenSource {
@@ -168,7 +172,7 @@ export async function withSource<T>(
 }
 
 function later(log: ReplayLog): LaterLog {
-  return (zxid, observer) => visitLater(log, zxid, observer);
+  return (zxid, observer, onProgress) => visitLater(log, zxid, observer, onProgress);
 }
 
 /** Null also if Quoll has taken them over, because they then lack all writes since. */

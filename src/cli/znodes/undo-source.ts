@@ -2,6 +2,7 @@
 
 import { realpath } from 'node:fs/promises';
 import { printable } from '../../base/printable.ts';
+import { LATER_STEP } from '../../datadir/later.ts';
 import type { LogPosition } from '../../datadir/log/record.ts';
 import { OLD_POLICY, restore } from '../../datadir/restore.ts';
 import type { GuardInfo } from '../../protocol/exact.ts';
@@ -105,9 +106,10 @@ async function replay(
       const result = await read();
       const logs = await laterLogs();
       if (logs.length === 0) return result;
-      onProgress({ step: 'looking for later sequence numbers', done: 0, total: 0 });
+      onProgress({ step: LATER_STEP, done: 0, total: 0 });
       const observer = await laterObserver(result.earlier, result.owners, chroot);
-      for (const visit of logs) warnings.push(...(await visit(result.earlier.zxid, observer)));
+      for (const visit of logs)
+        warnings.push(...(await visit(result.earlier.zxid, observer, onProgress)));
       return result;
     },
   );
