@@ -435,6 +435,7 @@ function storageStatus(
       const startMs = storage.historyStartMs;
       return startMs === null ? null : Math.max(0, clock.wallMs() - startMs);
     },
+    historyShortfall: () => storage.historyShortfall,
     historyBytes: () => storage.historyBytes,
   };
 }

@@ -316,8 +316,8 @@ export interface ServerKeys {
   /**
    * Disk space for older log segments and snapshots, which `quoll log` and `quoll undo` read. They
    * are deleted first when space is short. 0 keeps only what `autopurge.snapRetainCount` needs.
-   * Default: a tenth of the volume, at most 8g; 0 for test and embedded servers, dynamic observers,
-   * a tmpfs, and volumes of unknown size.
+   * Default: a tenth of the volume, at most 8g, leaving a fifth free; 0 for test and embedded
+   * servers, dynamic observers, a tmpfs, and volumes of unknown size.
    */
   readonly 'quoll.undoBytes'?: number | string;
   /** Minimum severity of log messages. Default: info. */

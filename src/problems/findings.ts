@@ -66,6 +66,10 @@ export const FINDINGS = {
     'note',
     'Set ssl.keyStore.location and ssl.trustStore.location, or remove the TLS port from its configuration.',
   ],
+  'short-history': [
+    'note',
+    'Enlarge the volume if necessary, set quoll.undoBytes, and restart the server. To accept a shorter history, set a size that fits, or 0.',
+  ],
   'not-inspected': [
     'note',
     'To check its disk, add an address that is reachable from here to --server.',

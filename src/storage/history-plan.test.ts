@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { type HistoryFacts, type HistoryPoint, planHistory } from './history-plan.ts';
-import { undoRoomFor } from './space-budget.ts';
+import { undoRoomFor, volumeBytesFor } from './space-budget.ts';
 
 const MIB = 2 ** 20;
 const GIB = 2 ** 30;
@@ -32,6 +32,7 @@ function week({ snapshotsPerHour, snapshotBytes, roomBytes, skewMs = 0 }: Load) 
       retained: pointOf(now),
       neededLogBytes: 0,
       sinceMs: timeOf(now) + skewMs - 24 * HOUR_MS,
+      keepMs: 24 * HOUR_MS,
       room: { snapshots: roomBytes, log: roomBytes, total: roomBytes },
     }).map(({ slot }) => slot);
     if (timeOf(now) < 96 * HOUR_MS) continue;
@@ -58,6 +59,12 @@ it('a load that exceeds the room keeps most of the room filled', () => {
   expect(seen.hoursMin).toBeGreaterThan(2.8);
 });
 
+it('a room that barely has two snapshots keeps both only if a day then fits', () => {
+  const sizes = { snapshotBytes: 3.5 * GIB, roomBytes: 8 * GIB };
+  expect(week({ ...sizes, snapshotsPerHour: 0.25 }).hoursMin).toBeGreaterThanOrEqual(24);
+  expect(week({ ...sizes, snapshotsPerHour: 2 })).toMatchObject({ snapshotsMax: 1, hoursMax: 36 });
+});
+
 it('a wrong clock keeps no history, or fills the room and no more', () => {
   const load = { snapshotsPerHour: 2, snapshotBytes: MIB, roomBytes: 8 * GIB };
   expect(week({ ...load, skewMs: 1e12 }).bytesMax).toBe(0);
@@ -77,6 +84,7 @@ it('nothing after an unknown or later time expires', () => {
       retained,
       neededLogBytes: 0,
       sinceMs: 50,
+      keepMs: 1,
       room,
     };
     return planHistory(facts).map(({ slot }) => slot);
@@ -103,10 +111,28 @@ it('the room is a tenth of each volume, at most 8 GiB, and ends before space is 
   expect(room([1_000, 10], 1)).toEqual([8, 1, 8]);
   expect(room([10], 0.25)).toEqual([0.5, 0.5, 0.5]);
   expect(room([10], 0.2)).toEqual([0, 0, 0]);
+  // A fifth stays free, unless the operator has set a size.
+  expect(room([100], 0.25)).toEqual([5, 5, 5]);
+  expect(room([100, 40], 0.2)).toEqual([0, 0, 8]);
+  expect(room([100], 0.11, GIB)).toEqual([1, 1, 1]);
   // An archive on the same volume fails below a quarter of it.
   expect(room([4], 0.26)).toEqual([0, 0, 0]);
   expect(room([10], 1, 5 * GIB)).toEqual([5, 5, 5]);
   expect(room([10], 1, 50 * GIB)).toEqual([8, 8, 8]);
   expect(room([Number.POSITIVE_INFINITY], 1)).toEqual([0, 0, 0]);
   expect(room([Number.POSITIVE_INFINITY], 1, GIB)).toEqual([1, 1, 1]);
+});
+
+it.each([1, 6, 300])('the advised volume has %d GiB of room, and a fifth free', (gib) => {
+  const both = (bytes: number) => ({ snapshots: bytes, log: bytes });
+  const taken = 0.9 * GIB;
+  const usageOf = (volume: number) => ({
+    used: both(200 * MIB),
+    free: both(volume - taken),
+    isShared: true,
+  });
+  const room = gib * GIB;
+  const volume = Math.ceil(volumeBytesFor('log', usageOf(GIB), both(GIB), 60 * MIB, room));
+  expect(undoRoomFor(usageOf(volume), both(volume), 60 * MIB, room).total).toBe(room);
+  expect(1 - (taken + room) / volume).toSatisfy((free) => free >= 0.2 && free < 0.4);
 });

@@ -45,10 +45,17 @@ async function start(
 ) {
   const clock = new WallClock();
   const complaints: string[] = [];
+  const shortfalls: unknown[] = [];
   const recovered = await recover(disk, {
     clock,
     history: { bytesMax, keepMs: 24 * HOUR_MS, times: TIMES },
-    logger: { ...silentLogger, warn: (_, message) => void complaints.push(message) },
+    logger: {
+      ...silentLogger,
+      warn: (fields, message) => {
+        if (message.includes('shorter than a day')) shortfalls.push(fields);
+        else complaints.push(message);
+      },
+    },
     onDiskSpace: (hasDiskSpace) => complaints.push(`hasDiskSpace: ${hasDiskSpace}`),
     ...extra,
   });
@@ -76,7 +83,7 @@ async function start(
   const hours = (): number => (clock.nowMs - (storage.historyStartMs ?? Number.NaN)) / HOUR_MS;
   const slots = (): number[] => storage.snapshots.list().map(({ slot }) => slot);
   await idle();
-  return { ...recovered, disk, clock, complaints, dated, run, idle, hours, slots };
+  return { ...recovered, disk, clock, complaints, shortfalls, dated, run, idle, hours, slots };
 }
 
 describe('the history', () => {
@@ -218,6 +225,7 @@ describe('when space is short, the history goes first', () => {
     await run(40);
     await snapshotAtTail(storage, dated(100_000));
     expect([slots().slice(-3), complaints]).toEqual([[116, 118, 120], []]);
+    expect(storage.historyShortfall?.cause).toBe('disk-space');
   });
 
   it("for a peer's snapshot", async () => {
@@ -269,4 +277,75 @@ it('the scrubber reads the history last, and a gap shortens it', async () => {
     [oldest?.path, true],
   ]);
   expect(hours()).toBeLessThan(20);
+});
+
+describe('a history below a day', () => {
+  /** Leaves this share of the volume free, if the history counts as free. */
+  function fill({ disk, storage }: Awaited<ReturnType<typeof start>>, share: number): () => void {
+    const { usedBytes } = disk;
+    const othersBytes = (1 - share) * disk.capacityBytes - disk.usedBytes() + storage.historyBytes;
+    disk.usedBytes = () => usedBytes.call(disk) + othersBytes;
+    return () => {
+      disk.usedBytes = usedBytes;
+    };
+  }
+
+  it('is logged once a day at the default size, and reported until the load falls', async () => {
+    const disk = newDisk();
+    disk.capacityBytes = 1_000_000;
+    const { storage, clock, shortfalls, run, idle } = await start(disk);
+    await run(10);
+    expect([storage.historyShortfall, shortfalls]).toEqual([null, []]);
+    await run(20);
+    expect([storage.historyShortfall?.cause, shortfalls.length]).toEqual(['default-size', 1]);
+    await run(24);
+    expect(shortfalls).toHaveLength(2);
+    clock.nowMs += 24 * HOUR_MS;
+    await idle();
+    expect([storage.historyShortfall, shortfalls.length]).toEqual([null, 2]);
+  });
+
+  it.each([null, 100_000, 0])('with a size of %s is reported only on a full disk', async (size) => {
+    const server = await start(newDisk(), size);
+    const { storage, shortfalls, run, idle } = server;
+    await run(40);
+    expect([storage.historyShortfall, shortfalls]).toEqual([null, []]);
+    const free = fill(server, 0.2);
+    await idle();
+    await run(2);
+    expect(storage.historyShortfall?.cause).toBe(size === 0 ? undefined : 'disk-space');
+    free();
+    await idle();
+    expect(storage.historyShortfall).toBeNull();
+  });
+
+  it("is not reported after a peer's snapshot", async () => {
+    const [peer, own] = [await start(new SimDisk()), await start()];
+    await peer.run(30);
+    await own.run(20);
+    await install(peer.storage, own.storage, 50_000);
+    await own.idle();
+    expect([own.storage.historyShortfall, own.shortfalls]).toEqual([null, []]);
+  });
+});
+
+describe.each([
+  ['history', {}],
+  ['no purge', { snapRetainCount: Number.POSITIVE_INFINITY }],
+])('with %s, the reported start follows', (_, extra) => {
+  it.each([
+    ['the oldest segments', 0],
+    ['a later segment', 7],
+  ])('the deletion of %s, also after a restart', async (_, from) => {
+    const { disk, storage, run, idle, slots } = await start(newDisk(), null, extra);
+    await run(20);
+    const { segments } = storage.log;
+    const reached = slots().find((slot) => slot + 1 >= (segments[8]?.firstSlot as number));
+    const startMs = ((reached as number) / 2) * HOUR_MS;
+    for (const { path } of segments.slice(from, 8)) await disk.remove(path);
+    await idle();
+    expect([storage.historyStartMs, storage.historyShortfall]).toEqual([startMs, null]);
+    await storage.close();
+    expect((await start(disk, null, extra)).storage.historyStartMs).toBe(startMs);
+  });
 });

@@ -1,6 +1,7 @@
 import { LOG_BYTES_MIN, LOG_SHARE_OF_STATE_MIN } from '../base/shortest-log.ts';
 import { startTask } from '../io/scheduler.ts';
 import { UndoHistory } from './history.ts';
+import { HistoryShortfallMonitor } from './history-shortfall.ts';
 import type { LogWriter } from './log.ts';
 import { LogHolds } from './log-holds.ts';
 import type { MissingFileRestorer } from './missing-file-restorer.ts';
@@ -34,6 +35,7 @@ export interface SpaceWatcher {
 /** The history counts as free space here, so that it changes no decision about other files. */
 interface Measurement {
   readonly usage: DiskUsage;
+  /** Free space for a snapshot. A released reserve does not count, so this can be negative. */
   readonly spareBytes: number;
   /** The sizes of the volumes. */
   readonly volumes: Sizes;
@@ -42,6 +44,7 @@ interface Measurement {
 /** Keeps snapshots and log within their volumes: purges them, and asks for early snapshots. */
 export class Retention implements Reclaimable {
   readonly history: UndoHistory;
+  readonly shortfall: HistoryShortfallMonitor;
   readonly holds: LogHolds;
   removals = 0;
   /** Closes files that a purge has removed. */
@@ -52,9 +55,8 @@ export class Retention implements Reclaimable {
   private readonly files: MissingFileRestorer;
   private readonly wanted: number;
   private readonly logBytesMin: number;
-  private usage: DiskUsage | null = null;
-  /** Free space for a snapshot. A released reserve does not count, so this can be negative. */
-  private spareBytes = 0;
+  /** As of the latest purge. */
+  private measured: Measurement | null = null;
   private watcher: SpaceWatcher | null = null;
   /** The latest purge. Purges run one at a time. */
   private queue: Promise<void> = Promise.resolve();
@@ -80,6 +82,7 @@ export class Retention implements Reclaimable {
     this.logBytesMin = parts.options.intervalBytesMin ?? LOG_BYTES_MIN;
     this.lowestReported = this.wanted;
     this.history = new UndoHistory(parts, snapshots, log, historyEndSlot);
+    this.shortfall = new HistoryShortfallMonitor(parts.options, log);
   }
 
   get keepsHistory(): boolean {
@@ -92,12 +95,14 @@ export class Retention implements Reclaimable {
   }
 
   get bytesOnVolumes(): Sizes {
-    return onVolumes(this.historyBytes, this.usage?.isShared === true);
+    return onVolumes(this.historyBytes, this.measured?.usage.isShared === true);
   }
 
   /** Also purges between snapshots from now on, since other programs may fill the volume. */
   watch(watcher: SpaceWatcher): void {
     this.watcher = watcher;
+    // The first purge must know of a gap, so that it keeps the snapshot after it.
+    this.inTurn(() => this.history.findMissing()).catch(watcher.onFailure);
     this.check();
   }
 
@@ -119,7 +124,12 @@ export class Retention implements Reclaimable {
   }
 
   halve(): Promise<void> {
-    return this.inTurn(() => this.shortenTo(sumOf(this.historyBytes) / 2));
+    return this.inTurn(() => this.giveUpSpace(sumOf(this.historyBytes) / 2));
+  }
+
+  /** Unlike `dropHistory`, it reports the loss as that of a full disk. */
+  reclaimAll(): Promise<void> {
+    return this.inTurn(() => this.giveUpSpace(0));
   }
 
   dropHistory(): Promise<void> {
@@ -132,10 +142,11 @@ export class Retention implements Reclaimable {
    * only if the log that it replaces is larger than the two snapshots that trimming requires.
    */
   isSnapshotDue(snapshotBytes: number, logBytes: number): boolean {
-    const { usage, spareBytes, snapshots } = this;
-    if (usage === null) return false;
+    const { measured, snapshots } = this;
+    if (measured === null) return false;
+    const { usage, spareBytes } = measured;
     if (snapshotBytes <= spareBytes && logBytes >= intervalBytes(usage, snapshotBytes)) return true;
-    if (logBytes >= this.logBytesMin && this.isLogTooLong(usage, snapshotBytes, logBytes))
+    if (logBytes >= this.logBytesMin && this.isLogTooLong(measured, snapshotBytes, logBytes))
       return true;
     if (!isLow(usage) || snapshotBytes > spareBytes + this.parts.reserve.bytes / 2) return false;
     // The log after a snapshot that a peer is reading cannot be trimmed.
@@ -149,10 +160,14 @@ export class Retention implements Reclaimable {
   }
 
   /** Whether logs of this length would cost a retained snapshot that shorter ones can keep. */
-  private isLogTooLong(usage: DiskUsage, snapshotBytes: number, logBytes: number): boolean {
+  private isLogTooLong(
+    { usage, spareBytes }: Measurement,
+    snapshotBytes: number,
+    logBytes: number,
+  ): boolean {
     const { logBytesMin, wanted } = this;
     const shortest = Math.max(logBytesMin, snapshotBytes * LOG_SHARE_OF_STATE_MIN);
-    if (logBytes < shortest || snapshotBytes > this.spareBytes) return false;
+    if (logBytes < shortest || snapshotBytes > spareBytes) return false;
     if (logBytes < retainableIntervalBytes(usage, snapshotBytes, wanted, logBytesMin)) return false;
     // `snapshotBytes` is an upper bound, and would make a volume that just suffices look too small.
     const fileBytes = this.snapshots.list().at(-1)?.bytes ?? 0;
@@ -172,6 +187,7 @@ export class Retention implements Reclaimable {
     // The files at these paths may be another server's by now.
     if (this.files.isDetached) return;
     await this.history.readTimes();
+    this.scheduleChecks();
     if (this.wanted === Number.POSITIVE_INFINITY) return;
     const measured = await this.update();
     const count = this.history.retainableCount;
@@ -184,19 +200,26 @@ export class Retention implements Reclaimable {
     }
     this.holds.fitInto(measured.usage, kept);
     this.history.retain(kept < most ? kept : this.wanted);
-    await this.remove(kept < most ? null : this.roomIn(measured));
+    const room = kept < most ? null : this.roomIn(measured);
+    await this.reportingCut(measured, room === null, () => this.remove(room));
     await this.update();
   }
 
-  /** An idle server allocates nothing, but its history ages, and the volume may fill up. */
+  /** An idle server allocates nothing, but its history ages, and its files and volume change. */
   private checkHistory(): void {
     const { watcher } = this;
     if (watcher === null || this.isChecking) return;
     this.isChecking = true;
     const check = async (): Promise<void> => {
+      if (this.files.isDetached) return;
+      await this.history.findMissing();
+      await this.history.readTimes();
+      if (!this.watchesRoom) return;
       // Other checks report a directory that cannot be read.
       const measured = await this.measure().catch(() => null);
-      if (measured !== null) await this.shorten(this.roomIn(measured));
+      if (measured === null) return;
+      const room = this.roomIn(measured);
+      await this.reportingCut(measured, room === null, () => this.shorten(room));
     };
     this.inTurn(check)
       .catch(watcher.onFailure)
@@ -205,14 +228,38 @@ export class Retention implements Reclaimable {
       });
   }
 
+  private get watchesRoom(): boolean {
+    return sumOf(this.historyBytes) > 0 || this.shortfall.current !== null;
+  }
+
   private scheduleChecks(): void {
-    if (this.watcher !== null && sumOf(this.historyBytes) > 0) {
+    if (this.watcher !== null && (this.watchesRoom || this.history.coveredCount > 0)) {
       const { clock } = this.parts.options;
       this.stopChecking ??= startTask(clock, 'undoHistory', () => this.checkHistory());
     } else {
       this.stopChecking?.();
       this.stopChecking = null;
     }
+  }
+
+  private giveUpSpace(bytes: number): Promise<void> {
+    return this.reportingCut(this.measured, true, () => this.shortenTo(bytes));
+  }
+
+  private async reportingCut(
+    measured: Measurement | null,
+    isOutOfSpace: boolean,
+    removal: () => Promise<void>,
+  ): Promise<void> {
+    const { history, shortfall } = this;
+    const before = history.extent;
+    await removal();
+    if (measured === null || this.parts.reclaimer === null) return;
+    const { startMs } = history;
+    if (before !== null && startMs !== before.startMs)
+      shortfall.noteCut(before, measured, isOutOfSpace);
+    shortfall.update(startMs, measured);
+    this.scheduleChecks();
   }
 
   private shortenTo(bytes: number): Promise<void> {
@@ -260,10 +307,8 @@ export class Retention implements Reclaimable {
   }
 
   private async update(): Promise<Measurement> {
-    const measured = await this.measure();
-    this.usage = measured.usage;
-    this.spareBytes = measured.spareBytes;
-    return measured;
+    this.measured = await this.measure();
+    return this.measured;
   }
 
   private async measure(): Promise<Measurement> {

@@ -8,6 +8,7 @@ import { StorageError } from './errors.ts';
 import { pathsOf, removeIfThere, removeTemporaries, type StoragePaths } from './files.ts';
 import { format, refuseUnloadedData } from './format.ts';
 import { historyEndSlot } from './history.ts';
+import type { HistoryShortfall } from './history-shortfall.ts';
 import { SnapshotInstall } from './install.ts';
 import type { LogWriter } from './log.ts';
 import type { LogHolds } from './log-holds.ts';
@@ -435,7 +436,7 @@ export class Storage {
       .write(header, source, () => this.log.sync())
       .catch(async (error: unknown) => {
         // NFS may report a full quota only at a sync, which cannot be repeated.
-        if (isDiskError(error, 'ENOSPC')) await this.retention?.dropHistory();
+        if (isDiskError(error, 'ENOSPC')) await this.retention?.reclaimAll();
         throw error;
       });
     this.bytesAtSnapshot = begunAt;
@@ -461,6 +462,11 @@ export class Storage {
   /** The time of the oldest state that `quoll undo` can read from these files; null if unknown. */
   get historyStartMs(): number | null {
     return this.retention?.history.startMs ?? null;
+  }
+
+  /** Null unless the history has been cut below a day. */
+  get historyShortfall(): HistoryShortfall | null {
+    return this.retention?.shortfall.current ?? null;
   }
 
   /** The size of the files that only the history needs. */

@@ -3,6 +3,7 @@ import type { Reason } from '../../server/service/state.ts';
 import { excessiveLag } from '../lag-limits.ts';
 import { hasAny, isActive, type PolledMember, REJECTED } from './facts.ts';
 import { finding, type HealthFinding, isReplicated, reasonFinding } from './finding.ts';
+import { shortHistoryFinding } from './history-finding.ts';
 import type { MemberReachability, Reachability } from './reachability.ts';
 
 export interface MemberFinding extends HealthFinding {
@@ -44,6 +45,8 @@ export function* memberFindings(
   }
   if (member.health?.isSecurePortClosed)
     yield finding('tls-port-closed', `${name} has no key store, so its TLS port is closed`);
+  const shortfall = member.health?.historyShortfall;
+  if (shortfall) yield shortHistoryFinding(name, shortfall);
   const votes = reached === 'up' && service?.countsForQuorum === true;
   const lagSlots = votes ? reachability.linkOf(member)?.lagSlots : 0;
   const behind = excessiveLag({ lagMs: service?.lagMs, lagSlots, transactions: lag });

@@ -16,6 +16,8 @@ const LINES = [1, 2, 3].map((id) => `server.${id}=zk${id}:2888:3888:participant`
 const DUPLICATE = mostUrgent({ conflict: null, leaderless: null, admission: { duplicates: [3] } });
 const UNLISTED = mostUrgent({ conflict: null, leaderless: null, admission: { unlisted: [3] } });
 
+const SHORTFALL = { cause: 'disk-space', undoBytes: 2 ** 30, volumeBytes: 2 ** 31 } as const;
+
 const ARCHIVE = {
   lagMs: 0,
   isUploader: false,
@@ -76,6 +78,7 @@ async function check(
         ],
       }),
       mode: () => (id === 1 ? 'leader' : 'follower'),
+      storage: { ...STATUS.storage, historyShortfall: () => (fault === 'cut' ? SHORTFALL : null) },
       isSecurePortClosed: fault === 'keyless',
       volume: () => volume,
       sequenceCounter: () => sequenceCounter,
@@ -96,6 +99,7 @@ async function check(
 it.each([
   [[], ['healthy', 1]],
   [['keyless'], ['healthy', 1, 'tls-port-closed']],
+  [['cut'], ['healthy', 1, 'short-history']],
   [['unarchived'], ['degraded', 1, 'archive-behind']],
   [
     ['', '', 'down'],

@@ -1,4 +1,5 @@
 import { TREE_BYTES_MAX } from '../../base/limits.ts';
+import { UNDO_BYTES_SETTING_MAX } from '../../base/undo-limit.ts';
 import {
   accepted,
   boolean,
@@ -249,13 +250,13 @@ export const own: KeySection = {
     ),
     honoured(
       'quoll.undoBytes',
-      { kind: 'size', min: 0, max: 1_099_511_627_776 },
+      { kind: 'size', min: 0, max: UNDO_BYTES_SETTING_MAX },
       null,
       'Disk space for older log segments and snapshots, which `quoll log` and `quoll undo` read. They are deleted first when space is short. 0 keeps only what `autopurge.snapRetainCount` needs.',
       {
         property: 'quoll.undoBytes',
         defaultNote:
-          'a tenth of the volume, at most 8g; 0 for test and embedded servers, dynamic observers, a tmpfs, and volumes of unknown size',
+          'a tenth of the volume, at most 8g, leaving a fifth free; 0 for test and embedded servers, dynamic observers, a tmpfs, and volumes of unknown size',
       },
     ),
     honoured(

@@ -90,6 +90,13 @@ export const DISKS: Entries = {
     logs: ['low disk space: keeping fewer snapshots than autopurge.snapRetainCount'],
     see: [SMALL],
   } satisfies OwnEntry,
+  'short-history': {
+    title: 'the history for undo is shorter than a day',
+    clients: UNAFFECTED,
+    causes: 'The default size or the free space is too small.',
+    logs: ['the history for undo is shorter than a day'],
+    see: ['docs/operating/disk-faults.md#history-for-undo'],
+  },
   'snapshot-failed': {
     steps: [SEE_DISK_FULL],
     clients: 'No change, but the transaction log grows until a snapshot succeeds.',

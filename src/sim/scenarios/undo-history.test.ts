@@ -53,7 +53,7 @@ it('every server can undo a delete after many snapshots and a restart', async ()
 it('without history, the refusal says how far back the files reach', async () => {
   const { bed, hasApp, before } = await afterDelete(['quoll.undoBytes=0']);
   await expect(hasApp(bed.servers[0], { zxid: before.zxid })).rejects.toThrow(
-    /the retained log starts later, after zxid 0x\w+ \(\d{4}-.*Z\)/,
+    /the retained log starts later, after zxid 0x\w+ \(\d{4}-.*Z\).*quoll\.undoBytes/s,
   );
 });
 
@@ -75,6 +75,28 @@ it('the log is replayed only between the positions of a filter', async () => {
   expect(await replayed({ since: { timeMs: before.timeMs } })).toBeGreaterThan(72);
   expect(await replayed({ until: { zxid: before.zxid } })).toBeLessThan(20);
   expect(await replayed({ since: { timeMs: lastMs } })).toSatisfy((n) => n > 0 && n < 10);
+});
+
+it('a replay reports which share of its segments it has read', async () => {
+  const { bed } = await afterDelete(['preAllocSize=256']);
+  const log = await bed.settle(StoredLogReader.open(bed.io(bed.servers[0]), '/data'));
+  const shares: number[] = [];
+  await bed.settle(
+    visitStoredLog(
+      log,
+      {},
+      {
+        fromZxid: 0,
+        onProgress: ({ done, total }) => total > 0 && shares.push(done / total),
+        onRecord: () => {},
+        onWarning: (warning) => expect.fail(warning),
+        drain: async () => {},
+      },
+    ),
+  );
+  expect(shares).toEqual(shares.toSorted((a, b) => a - b));
+  expect(shares[0]).toBe(0);
+  expect(shares.at(-1)).toSatisfy((share) => share > 0.7 && share < 1);
 });
 
 it('a corrupt segment of the history does not hide the recent log', async () => {
@@ -111,6 +133,8 @@ it('idle servers give the space to other programs, and refuse no write', async (
   }
   await bed.world.run(6_000_000);
   expect(historyBytes()).toEqual([0, 0, 0]);
+  for (const status of bed.statuses.values())
+    expect(healthReportOf(status).historyShortfall?.cause).toBe('disk-space');
   await bed.settle(client.setData('/', VALUE));
   expect(bed.count('disk full')).toBe(0);
 });
