@@ -1,7 +1,9 @@
 // Publishes a tagged release: the image and the chart on ghcr.io, then the files on GitHub. Each
 // DIRECTORY is an output of release.mjs. Needs gh, Helm and Docker with buildx, all logged in.
+// First run it with --image on a machine of each architecture, because emulated builds are slow.
+//   node tools/publish.mjs OWNER/REPOSITORY TAG --image
 //   node tools/publish.mjs OWNER/REPOSITORY TAG DIRECTORY...
-import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
+import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { parseChecksums, verifyChecksum, writeChecksums } from './packages/checksums.mjs';
@@ -10,15 +12,27 @@ import { root, run } from './packages/run.mjs';
 
 const version = versionOf(root);
 const CHART = `quoll-chart-${version}.tgz`;
+const ARCHITECTURES = ['x64', 'arm64'];
+/** The build options for each tag of the image. */
+const IMAGE_TAGS = { [version]: [], [`${version}-drop-in`]: ['--target=drop-in'] };
 const FILES = [
   `quoll-${version}.tgz`,
   CHART,
-  ...['x64', 'arm64'].flatMap((arch) =>
+  ...ARCHITECTURES.flatMap((arch) =>
     PACKAGE_FORMATS.map((format) => `quoll-${version}-linux-${arch}.${format}`),
   ),
 ];
 
-/** Copies every file of the release into `target`, verifies it, and writes one list of checksums. */
+const imageOf = (repository) => `ghcr.io/${repository.toLowerCase()}`;
+
+function pushNativeImages(image) {
+  for (const [tag, options] of Object.entries(IMAGE_TAGS)) {
+    const flags = ['--file=deploy/docker/Dockerfile', `--tag=${image}:${tag}-${process.arch}`];
+    run(root, 'docker', 'buildx', 'build', ...flags, ...options, '--push', '.');
+  }
+}
+
+/** Copies every file of the release into `target`, and verifies it. */
 function collect(directories, target) {
   const builds = directories.map((directory) => {
     return { directory, sums: parseChecksums(readFileSync(join(directory, 'SHA256SUMS'), 'utf8')) };
@@ -29,18 +43,32 @@ function collect(directories, target) {
     verifyChecksum(join(build.directory, name), build.sums.get(name));
     cpSync(join(build.directory, name), join(target, name));
   }
-  writeChecksums(target);
+}
+
+/** The source cannot name the image, whose name depends on the repository that publishes it. */
+function nameImageInChart(files, image) {
+  run(files, 'tar', '-xzf', CHART);
+  const path = join(files, 'quoll/values.yaml');
+  const values = readFileSync(path, 'utf8');
+  const unnamed = /^image:\n( +#.*\n)* +repository: ""$/m;
+  if (!unnamed.test(values)) throw new Error(`${CHART} has no empty image.repository`);
+  writeFileSync(path, values.replace(unnamed, `image:\n  repository: ${image}`));
+  run(files, 'tar', '-czf', CHART, 'quoll');
+  rmSync(join(files, 'quoll'), { recursive: true });
 }
 
 /** The release comes last, because it announces the rest, and only it cannot be repeated. */
 function upload(repository, tag, files) {
-  const [owner, name] = repository.toLowerCase().split('/');
-  const image = `ghcr.io/${owner}/${name}:${version}`;
+  const [owner] = repository.toLowerCase().split('/');
+  const image = imageOf(repository);
   const charts = `oci://ghcr.io/${owner}/charts`;
-  const build = ['--platform=linux/amd64,linux/arm64', '--file=deploy/docker/Dockerfile'];
-  run(root, 'docker', 'buildx', 'build', ...build, `--tag=${image}`, '--push', '.');
+  const images = Object.keys(IMAGE_TAGS).map((one) => `${image}:${one}`);
+  for (const name of images) {
+    const parts = ARCHITECTURES.map((arch) => `${name}-${arch}`);
+    run(root, 'docker', 'buildx', 'imagetools', 'create', `--tag=${name}`, ...parts);
+  }
   run(files, 'helm', 'push', CHART, charts);
-  const notes = `Image: \`${image}\`. Chart: \`${charts}/quoll\`. CHANGELOG.md lists the changes.`;
+  const notes = `Images: \`${images.join('` and `')}\`. Chart: \`${charts}/quoll\`. CHANGELOG.md lists the changes.`;
   const flags = [`--repo=${repository}`, '--verify-tag', `--title=${tag}`, `--notes=${notes}`];
   if (version.includes('-')) flags.push('--prerelease');
   console.log(run(files, 'gh', 'release', 'create', tag, ...flags, ...readdirSync(files)));
@@ -48,12 +76,15 @@ function upload(repository, tag, files) {
 
 function publish([repository, tag, ...directories]) {
   if (directories.length === 0 || !/^[\w.-]+\/[\w.-]+$/.test(repository)) {
-    throw new Error('usage: node tools/publish.mjs OWNER/REPOSITORY TAG DIRECTORY...');
+    throw new Error('usage: node tools/publish.mjs OWNER/REPOSITORY TAG --image|DIRECTORY...');
   }
   if (tag !== `v${version}`) throw new Error(`the tag is ${tag}, but package.json has ${version}`);
+  if (directories.join() === '--image') return pushNativeImages(imageOf(repository));
   const files = mkdtempSync(join(tmpdir(), 'quoll-publish-'));
   try {
     collect(directories, files);
+    nameImageInChart(files, imageOf(repository));
+    writeChecksums(files);
     upload(repository, tag, files);
   } finally {
     rmSync(files, { recursive: true, force: true });

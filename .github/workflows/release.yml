@@ -42,8 +42,33 @@ jobs:
           name: ${{ matrix.arch }}
           path: release
 
-  publish:
+  image:
     needs: build
+    strategy:
+      matrix:
+        os: [ubuntu-24.04, ubuntu-24.04-arm]
+    runs-on: ${{ matrix.os }}
+    timeout-minutes: 30
+    permissions:
+      contents: read
+      packages: write
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+      - uses: actions/setup-node@v5
+        with:
+          node-version: ${{ env.NODE_MAJOR }}
+          package-manager-cache: false
+      - uses: docker/setup-buildx-action@v3
+      - env:
+          GH_TOKEN: ${{ github.token }}
+        run: |
+          docker login ghcr.io --username "$GITHUB_ACTOR" --password-stdin <<<"$GH_TOKEN"
+          node tools/publish.mjs "$GITHUB_REPOSITORY" "$GITHUB_REF_NAME" --image
+
+  publish:
+    needs: image
     runs-on: ubuntu-24.04
     timeout-minutes: 60
     permissions:
@@ -58,7 +83,6 @@ jobs:
           node-version: ${{ env.NODE_MAJOR }}
           package-manager-cache: false
       - uses: azure/setup-helm@v4
-      - uses: docker/setup-qemu-action@v3
       - uses: docker/setup-buildx-action@v3
       - uses: actions/download-artifact@v6
         with:

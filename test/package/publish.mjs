@@ -1,5 +1,6 @@
 // What the release workflow runs besides the build: the choice of a runtime, and tools/publish.mjs.
-// A local server takes the place of nodejs.org, and scripts that of docker, helm and gh. Needs gcc.
+// A local server takes the place of nodejs.org, and scripts that of docker, helm and gh. Needs gcc,
+// and the Helm of .ci/install.
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
@@ -13,6 +14,8 @@ import { removeOnSuccess, test } from '../lib/testing.mjs';
 const scratch = scratchDirectory('publish');
 const version = versionOf(projectRoot);
 const shell = (cwd, script) => outputOf('sh', ['-ec', script], { cwd });
+const realHelm = `${projectRoot}/.tmp/deploy-tools/kubernetes/bin/helm`;
+const CHART = `quoll-chart-${version}.tgz`;
 removeOnSuccess(scratch);
 
 /** A distribution whose `node` only prints its version. */
@@ -53,17 +56,24 @@ test('a downloaded runtime must have the listed checksum', async (t) => {
   await assert.rejects(downloadRuntime(url, `${scratch}/bad`), /has the checksum/);
 });
 
-/** The outputs of the two build jobs. PATH has only the scripts, so nothing can be published. */
+/** The outputs of the two build jobs. PATH has only the scripts and tar, so nothing can be published. */
 async function builds() {
   const cwd = mkdtempSync(`${scratch}/builds-`);
-  const others = { x64: [`quoll-${version}.tgz`, `quoll-chart-${version}.tgz`], arm64: [] };
+  await outputOf(realHelm, ['package', `${projectRoot}/deploy/helm/quoll`], { cwd });
+  await shell(cwd, 'ln -s "$(command -v tar)" "$(command -v gzip)" .');
+  const others = { x64: [`quoll-${version}.tgz`], arm64: [] };
   for (const [arch, names] of Object.entries(others)) {
     mkdirSync(`${cwd}/${arch}`);
     const packages = ['tar.gz', 'deb', 'rpm'].map((end) => `quoll-${version}-linux-${arch}.${end}`);
     for (const name of [...names, ...packages]) writeFileSync(`${cwd}/${arch}/${name}`, name);
+    if (arch === 'x64') await shell(cwd, `mv quoll-${version}.tgz x64/${CHART}`);
     await shell(`${cwd}/${arch}`, 'sha256sum quoll* >SHA256SUMS');
   }
-  const actions = { docker: '', helm: 'test -f "$2"', gh: '/usr/bin/sha256sum -c SHA256SUMS' };
+  const actions = {
+    docker: '',
+    helm: `/bin/cp "$2" '${cwd}'`,
+    gh: '/usr/bin/sha256sum -c SHA256SUMS',
+  };
   for (const [name, action] of Object.entries(actions)) {
     const script = `#!/bin/sh\necho ${name} "$@" >>'${cwd}/calls'\n${action}\n`;
     writeFileSync(`${cwd}/${name}`, script, { mode: 0o755 });
@@ -73,11 +83,25 @@ async function builds() {
   return { cwd, publish: (...args) => outputOf(process.execPath, [...command, ...args], options) };
 }
 
+const IMAGE = `ghcr.io/example/quoll:${version}`;
+
+test('a runner builds both images for its own architecture', async () => {
+  const { cwd, publish } = await builds();
+  await publish(`v${version}`, '--image');
+  const build = `docker buildx build --file=deploy/docker/Dockerfile --tag=${IMAGE}`;
+  assert.deepEqual(readFileSync(`${cwd}/calls`, 'utf8').trimEnd().split('\n'), [
+    `${build}-${process.arch} --push .`,
+    `${build}-drop-in-${process.arch} --target=drop-in --push .`,
+  ]);
+});
+
 test('the image and the chart are published, then all files with their checksums', async () => {
   const { cwd, publish } = await builds();
   assert.equal((await publish(`v${version}`, 'x64', 'arm64')).match(/: OK$/gm).length, 8);
-  const [docker, helm, gh] = readFileSync(`${cwd}/calls`, 'utf8').split('\n');
-  assert(docker.includes(` --tag=ghcr.io/example/quoll:${version} --push`), docker);
+  const [plain, dropIn, helm, gh] = readFileSync(`${cwd}/calls`, 'utf8').split('\n');
+  const joined = (tag) => `docker buildx imagetools create --tag=${tag} ${tag}-x64 ${tag}-arm64`;
+  assert.deepEqual([plain, dropIn], [IMAGE, `${IMAGE}-drop-in`].map(joined));
+  assert((await outputOf(realHelm, ['template', CHART], { cwd })).includes(`image: "${IMAGE}"`));
   assert.equal(helm, `helm push quoll-chart-${version}.tgz oci://ghcr.io/example/charts`);
   assert.match(gh, /^gh release create v\S+ --repo=Example\/Quoll .* SHA256SUMS( quoll-\S+){8}$/);
 });

@@ -1,5 +1,5 @@
 image:
-  # Required. No image is published: build deploy/docker/Dockerfile and push it to your registry.
+  # Set in a released chart. Otherwise build deploy/docker/Dockerfile and push it to your registry.
   repository: ""
   # Defaults to the chart's appVersion.
   tag: ""
