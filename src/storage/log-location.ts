@@ -21,6 +21,8 @@ import { isSegmentName } from './segment.ts';
 const LOCATION = 'log-location';
 /** In dataLogDir, from before the first file is copied until the last original is removed. */
 const MOVING = 'moving';
+const SNAPSHOT_LOSS =
+  'That discards all writes since the snapshot; a clean stop writes one if the tree is below 32 MiB.';
 
 /** True if a dataLogDir was added to the configuration, and the log is still in dataDir. */
 export async function isMovePending(disk: Disk, paths: StoragePaths): Promise<boolean> {
@@ -81,8 +83,27 @@ export async function missingLogAdvice(disk: Disk, paths: StoragePaths): Promise
     );
   }
   return (
-    'Mount the disk of the log, or correct dataLogDir (--data-log-dir). If the log is ' +
-    'permanently lost, see "Missing log" in docs/operating/disk-faults.md.'
+    `${findLogAdvice(paths)} If the log is permanently lost, see "Missing log" in ` +
+    'docs/operating/disk-faults.md. Unless a backup is newer, a standalone server can start from ' +
+    `its newest snapshot after "${acceptLossCommand(paths)}". ${SNAPSHOT_LOSS}`
+  );
+}
+
+/** The same for a member, which starts without its log and waits for a leader. */
+export function missingMemberLogAdvice(paths: StoragePaths): string {
+  return (
+    `${findLogAdvice(paths)} Only if a majority of the voters has permanently lost its logs, ` +
+    `start all servers, and run "quoll recover --data-dir ${shellWord(paths.dataDir)}" on one. ` +
+    `Without any log, it uses the newest snapshot. ${SNAPSHOT_LOSS}`
+  );
+}
+
+function findLogAdvice({ dataDir, dataLogDir }: StoragePaths): string {
+  const mount = 'Mount the disk of the log, or correct dataLogDir (--data-log-dir).';
+  if (dataLogDir === dataDir) return mount;
+  return (
+    `${mount} A container needs a named volume or a host directory at ${dataLogDir}, also for the ` +
+    'next steps; its old log may be in a volume that "docker volume ls -f dangling=true" lists.'
   );
 }
 
