@@ -18,6 +18,7 @@ import { nodeGunzip } from '../io/node/gunzip.ts';
 import { NodeLoopDelay } from '../io/node/loop-delay.ts';
 import { measureLoopLoad } from '../io/node/loop-load.ts';
 import { readFileAsync } from '../io/node/machine.ts';
+import { containerMounts } from '../io/node/mounts.ts';
 import { NodeNetwork } from '../io/node/network.ts';
 import {
   DirectorySize,
@@ -140,6 +141,7 @@ async function startWith(
         logger.warn({ reason }, 'cannot renew the AWS credentials'),
       ),
     probeWriters,
+    mounts: containerMounts(),
     rewriteFile,
     readServerLines: async (path) => serverLinesIn(await readFileAsync(path)),
     process: PROCESS,

@@ -17,7 +17,9 @@ async function listening() {
     definitions: ['4lw.commands.whitelist=ruok,isro,mntr'],
   }).config as ServerConfig;
   const [clock, network] = [new SimClock(), new InstantNetwork()];
-  const io = { clock, network } as unknown as Io;
+  const logged: string[] = [];
+  const logger = { info: (_: unknown, message: string) => logged.push(message) };
+  const io = { clock, network, logger } as unknown as Io;
   const listener = new ClientListener(config, io, new ProcessStatus(config, clock));
   await listener.ensureOpen();
   const send = (...parts: string[]) => {
@@ -25,8 +27,15 @@ async function listening() {
     for (const part of parts) peer.send(Buffer.from(part));
     return peer;
   };
-  return { listener, clock, send };
+  return { listener, clock, send, logged };
 }
+
+it('logs the line that Testcontainers waits for only once', async () => {
+  const { listener, logged } = await listening();
+  listener.announce();
+  listener.announce();
+  expect(logged).toEqual([expect.stringMatching(/^binding to port \S+:\d+$/)]);
+});
 
 it.each([
   ['ruok', 'imok'],

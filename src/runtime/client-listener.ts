@@ -4,7 +4,7 @@ import type { ServerConfig } from '../config/server-config.ts';
 import type { Disk } from '../io/disk.ts';
 import { ListenerSet } from '../io/listener-set.ts';
 import type { AcceptStream, Stream, StreamHandler } from '../io/network.ts';
-import type { ClientAddress, ServerLine } from '../protocol/server-line.ts';
+import { type ClientAddress, isWildcardHost, type ServerLine } from '../protocol/server-line.ts';
 import type { OperatorHandler } from '../server/operator-request.ts';
 import { StartupConnection } from '../server/startup-connection.ts';
 import type { Platform, StartupResults } from './io.ts';
@@ -37,6 +37,7 @@ export class ClientListener {
   private wanted: readonly ClientAddress[];
   private wantedSecure: readonly ClientAddress[];
   private target: AcceptStream | null = null;
+  private isAnnounced = false;
 
   constructor(config: ServerConfig, io: ClientListenerIo, status: ServerStatus) {
     this.config = config;
@@ -128,6 +129,18 @@ export class ClientListener {
     await this.writeLocalAccess();
     await this.syncLocalAccess();
     return errors;
+  }
+
+  /**
+   * Logs, once, the line of ZooKeeper that Testcontainers set-ups wait for. Some of their patterns
+   * include the address, so the message has it too, in Java's notation.
+   */
+  announce(): void {
+    const { address, port } = this;
+    if (this.isAnnounced || port === 0) return;
+    this.isAnnounced = true;
+    const host = isWildcardHost(address) ? '0.0.0.0/0.0.0.0' : `/${address}`;
+    this.io.logger.info({ address, port }, `binding to port ${host}:${port}`);
   }
 
   /** Tells commands on this machine where the server listens. */

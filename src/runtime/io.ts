@@ -14,6 +14,7 @@ import type { ProbeWriters } from '../io/file-writers.ts';
 import type { Gssapi } from '../io/gssapi.ts';
 import type { Gunzip } from '../io/gunzip.ts';
 import type { Logger } from '../io/logger.ts';
+import type { ContainerMounts } from '../io/mounts.ts';
 import type { Network } from '../io/network.ts';
 import type { ObjectStore, S3Location } from '../io/object-store.ts';
 import type { Secrets } from '../io/secrets.ts';
@@ -51,6 +52,8 @@ export interface Platform {
   readonly gunzip?: Gunzip;
   /** Absent: a take-over does not check whether ZooKeeper's log is open. */
   readonly probeWriters?: ProbeWriters;
+  /** Absent: the server does not run in Quoll's container image. */
+  readonly mounts?: ContainerMounts | undefined;
   /** Absent: no HTTP port opens. */
   readonly http?: HttpControl;
   readonly checksums: Checksums;

@@ -24,6 +24,7 @@ import { reloadFailures } from './reload-failures.ts';
 import type { RoleRunner } from './role-runner.ts';
 import { startRole } from './startup/act.ts';
 import { RESTARTING, type StartOver, type StartOverRequest } from './startup/start-over.ts';
+import { warnOfTemporaryVolumes } from './startup/volumes.ts';
 
 const SERVING_POLL_MS = 10;
 
@@ -126,12 +127,15 @@ export class ServerProcess implements RunningServer {
   async start(): Promise<void> {
     try {
       this.io.onStatus?.(this.status);
+      const volumeNotes = warnOfTemporaryVolumes(this.io, this.config);
+      this.status.report(() => volumeNotes);
       await this.loadCredentials();
       if (hasSecretFiles(this.config))
         this.stopReloading = startTask(this.io.clock, 'secretReload', () => void this.reload());
       const started = this.startRole(this.io);
       this.starting = started.catch(() => {});
       await started;
+      this.listener.announce();
       this.io.audit?.start();
       this.closeOnFailure();
       await this.listener.syncLocalAccess(this.runner?.disk);

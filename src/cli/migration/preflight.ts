@@ -11,6 +11,7 @@ import type { Disk } from '../../io/disk.ts';
 import { NodeChecksums } from '../../io/node/checksums.ts';
 import { NodeDisk } from '../../io/node/disk.ts';
 import { nodeGunzip } from '../../io/node/gunzip.ts';
+import { containerMounts } from '../../io/node/mounts.ts';
 import { processMemory } from '../../io/node/process-facts.ts';
 import { NodeSecrets } from '../../io/node/secrets.ts';
 import { BACKUP_ADVICE, inspect, openReader } from '../../runtime/seed/preflight.ts';
@@ -110,7 +111,8 @@ async function runChecks(
 async function plansTakeOver(given: ServerConfig, disk: Disk): Promise<boolean> {
   const config: ServerConfig = { ...given, takeOver: 'true' };
   const { dataDir } = config;
-  const found = await inspectDirectory({ disk, checksums: new NodeChecksums() }, config);
+  const io = { disk, checksums: new NodeChecksums(), mounts: containerMounts() };
+  const found = await inspectDirectory(io, config);
   // A start removes the partial result of a take-over, and repeats it.
   const isPartial = found.seed === 'discard-partial';
   const plan = planStart(config, isPartial ? { ...found, seed: null, isFormatted: false } : found);

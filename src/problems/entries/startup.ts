@@ -203,6 +203,16 @@ export const STARTUP: Entries = {
     ],
     see: ['docs/migrating/from-zookeeper.md'],
   } satisfies OwnEntry,
+  'temporary-volume': {
+    steps: ['Copy the directory out of the stopped container, and mount the copy in its place.'],
+    clients: 'No change until the container is removed.',
+    causes: 'A volume is missing, or mounted at the wrong path.',
+    logs: [
+      'the transaction log is not on a persistent volume',
+      'the data is not on a persistent volume',
+    ],
+    see: ['docs/operating/docker.md#volumes'],
+  },
   'stray-data': {
     severity: 'warning',
     title: 'the directories hold data that the server does not use',

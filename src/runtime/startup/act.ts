@@ -123,6 +123,8 @@ export class RoleStart {
       // A failure is reported after recovery, so that a second server on the same directory and
       // port fails on the directory lock.
       await listener.listen();
+      // The containers of its peers may start only after this line.
+      if (plan.kind !== 'standalone') listener.announce();
       await openHttp();
       if (plan.kind === 'standalone' && (await this.restoreStandalone(source))) {
         outcome = { next: this.config };
@@ -203,6 +205,7 @@ export class RoleStart {
         this.process.lineage.attach(member.lineage);
         // It has waited for its own name to resolve, which may be the client address too.
         await this.process.listener.listen();
+        this.process.listener.announce();
         if (offer !== null) await seedMember(config, io, member, offer);
         return member;
       }

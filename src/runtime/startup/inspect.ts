@@ -22,8 +22,10 @@ import { isFormatted } from '../../storage/superblock.ts';
 import { unfinishedCommand } from '../../storage/unfinished.ts';
 import { misplacedZooKeeperError, zooKeeperFileIn } from '../../storage/unloaded-data.ts';
 import type { Fence } from '../../storage/zookeeper-fence.ts';
+import type { Platform } from '../io.ts';
 import { isCancellable } from '../seed/cancel.ts';
 import { type FencedEnd, readFencedEnd } from '../seed/late-writes.ts';
+import { temporaryTakeOverError } from './volumes.ts';
 
 /** What a start finds in the data directory. ../README.md describes each file. */
 export interface DirectoryContents {
@@ -54,6 +56,8 @@ export interface DirectoryContents {
   readonly zooKeeper: ZooKeeperFiles;
   /** Why a take-over would miss some of ZooKeeper's data in the two directories. */
   readonly unloadedZooKeeperData: StorageError | null;
+  /** Why the result of a take-over would be lost with the container. */
+  readonly temporaryTakeOver: StorageError | null;
   /** Searched for only if a take-over finds no data. */
   readonly misplaced: MisplacedData;
   /** `quoll cancel-take-over` may undo the take-over. */
@@ -85,13 +89,14 @@ export const NOTHING_FOUND: DirectoryContents = {
   zooKeeperEnd: null,
   zooKeeper: { fence: null, file: null, isInLogDirectory: false },
   unloadedZooKeeperData: null,
+  temporaryTakeOver: null,
   misplaced: { inside: [], elsewhere: [] },
   isCancellable: false,
 };
 
 /** Reads the marker files that decide how the server starts. Writes and locks nothing. */
 export async function inspectDirectory(
-  io: InventoryIo,
+  io: InventoryIo & Pick<Platform, 'mounts'>,
   config: ServerConfig,
 ): Promise<DirectoryContents> {
   const { disk } = io;
@@ -140,6 +145,7 @@ export async function inspectDirectory(
     orphans,
     zooKeeper,
     unloadedZooKeeperData,
+    temporaryTakeOver: temporaryTakeOverError(io.mounts, config),
     misplaced,
     zooKeeperEnd,
   };

@@ -120,6 +120,7 @@ function planSource(
     return { kind: takesOver(config) && !isFirstInstall ? 'no-zookeeper-data' : 'empty' };
   }
   if (!takesOver(config)) return refuse(zooKeeperDataError(file, config.dataDir));
+  if (fence === null && found.temporaryTakeOver !== null) return refuse(found.temporaryTakeOver);
   // A pending fence shows that ZooKeeper has been stopped, so there is nothing to follow.
   return { kind: 'take-over', preloads: config.takeOver === 'preload' && fence === null };
 }

@@ -122,6 +122,7 @@ export type ReasonCode =
   | 'peer-handshake-failed'
   | 'reload-failed'
   | 'ignored-security-key'
+  | 'temporary-volume'
   | 'membership-mismatch'
   | 'low-disk'
   | 'low-snapshot-space'
@@ -444,6 +445,11 @@ export const REASONS: Readonly<Record<ReasonCode, ReasonRow>> = {
     ...NOTE,
     message: 'it cannot load changed certificates, keys or passwords, and may fail to restart',
     advice: 'Correct the file that its log names before you restart the server.',
+  },
+  'temporary-volume': {
+    ...NOTE,
+    message: 'a data directory of its container is not on a persistent volume',
+    advice: 'Before you remove the container, follow the steps at the start of its log.',
   },
   'ignored-security-key': {
     ...WARNING,
