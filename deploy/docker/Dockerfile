@@ -9,16 +9,22 @@ COPY tsconfig.json ./
 COPY src src
 COPY tools tools
 RUN node tools/build.mjs && npm prune --omit=dev --ignore-scripts
+# SIGUSR1 would open the debugger. A NODE_IMAGE before 22.14 lacks the flag.
+RUN if node --disable-sigusr1 -e 0; then sed -i '1s/env node$/env -S node --disable-sigusr1/' dist/quoll.cjs; fi
 
-FROM ${NODE_IMAGE}
+FROM ${NODE_IMAGE} AS runtime
 LABEL org.opencontainers.image.title="Quoll" org.opencontainers.image.version="0.9.0"
 # Kerberos needs GSSAPI. Health checks written for the images of ZooKeeper, Bitnami and Confluent
 # use nc, curl, openssl and the scripts that are linked below.
 # Group 0 may write because OpenShift runs images with an arbitrary uid in that group.
+# A new named volume takes the owner of the image's directory, so Bitnami's and Confluent's exist
+# too. Every user may enter their parents, to reach a volume that is mounted below.
 RUN apt-get update \
   && apt-get install -y --no-install-recommends curl libgssapi-krb5-2 netcat-openbsd openssl \
   && rm -rf /var/lib/apt/lists/* \
   && install -d -o 1000 -g 0 -m 0770 /conf /data /datalog /logs \
+  && install -d -o 1000 -g 0 -m 0775 /bitnami /bitnami/zookeeper /var/lib/zookeeper \
+  && install -d -o 1000 -g 0 -m 0770 /bitnami/zookeeper/data /var/lib/zookeeper/data /var/lib/zookeeper/log \
   && ln -s /opt/quoll/dist/quoll.cjs /usr/local/bin/quoll \
   && ln -s /opt/quoll/docker/cub.sh /usr/bin/cub \
   && ln -s /opt/quoll/docker/zookeeper-shell.sh /usr/bin/zookeeper-shell \
@@ -33,9 +39,16 @@ COPY package.json LICENSE ./
 COPY deploy/bin bin
 COPY deploy/docker/*.sh docker/
 ENV PATH=/opt/quoll/bin:$PATH ZOO_CONF_DIR=/conf ZOO_DATA_DIR=/data ZOO_DATA_LOG_DIR=/datalog ZOO_LOG_DIR=/logs
-# The uid of the ZooKeeper image, so that its volumes stay writable.
-USER 1000:1000
 VOLUME ["/data", "/datalog"]
 EXPOSE 2181 2888 3888 3888/udp 8080
 ENTRYPOINT ["/docker-entrypoint.sh"]
 CMD ["zkServer.sh", "start-foreground"]
+
+# Starts as root, like the ZooKeeper image, to take ownership of new bind mounts: --target drop-in
+FROM runtime AS drop-in
+ENV QUOLL_IMAGE=drop-in
+
+FROM runtime
+ENV QUOLL_IMAGE=default
+# The uid of the ZooKeeper image, so that its volumes stay writable.
+USER 1000:1000

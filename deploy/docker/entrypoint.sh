@@ -9,6 +9,8 @@ export ZOO_CONF_DIR
 
 here=$(dirname "$(readlink -f "$0")")
 source "$here/variables.sh"
+source "$here/volumes.sh"
+source "$here/drop-in.sh"
 source "$here/bitnami.sh"
 source "$here/confluent.sh"
 
@@ -31,7 +33,7 @@ id_variable=ZOO_MY_ID
 write_file() {
   local directory=${1%/*}
   { mkdir -p "$directory" && printf '%s\n' "$2" >"$1.tmp" && sync "$1.tmp" && mv "$1.tmp" "$1"; } ||
-    fail "cannot write $1; make $directory writable by uid $UID"
+    fail "cannot write $1; $(permission_advice "$directory")"
 }
 
 print_list() {
@@ -66,15 +68,33 @@ print_config() {
   printf '%s\n' "$QUOLL_CFG"
 }
 
-forget_service_links
-claim_variables "${OFFICIAL_VARIABLES[@]}" || true
-read_bitnami_files
-translate_bitnami
-translate_bitnami_keys
-translate_confluent
-for name in "${!ARCHIVE_KEYS[@]}"; do
-  if claim_variables "QUOLL_ARCHIVE_$name"; then copy_key "QUOLL_ARCHIVE_$name" "quoll.archive.${ARCHIVE_KEYS[$name]}"; fi
-done
+translate_variables() {
+  forget_service_links
+  claim_variables "${OFFICIAL_VARIABLES[@]}" || true
+  read_bitnami_files
+  translate_bitnami
+  translate_bitnami_keys
+  translate_confluent
+  for name in "${!ARCHIVE_KEYS[@]}"; do
+    if claim_variables "QUOLL_ARCHIVE_$name"; then copy_key "QUOLL_ARCHIVE_$name" "quoll.archive.${ARCHIVE_KEYS[$name]}"; fi
+  done
+}
+
+starts_server() {
+  case ${1##*/} in
+    zkServer.sh) [[ " ${*:2} " =~ \ (start|start-foreground|restart)\  ]] ;;
+    quoll) [[ $2 == serve ]] ;;
+    *) return 1 ;;
+  esac
+}
+
+if [[ $QUOLL_IMAGE == drop-in && $EUID == 0 ]] && starts_server "$@"; then
+  # The subshell leaves the variables unchanged for the second run of this script.
+  (translate_variables; give_directories_to_server)
+  exec_as_server "$here/entrypoint.sh" "$@"
+fi
+
+translate_variables
 check_unknown_variables
 
 if [[ -z $ZOO_MY_ID && -n $QUOLL_POD_NAME ]]; then
@@ -96,5 +116,6 @@ fi
 [[ -z $jaas ]] || (umask 077; write_file "$ZOO_CONF_DIR/zoo_jaas.conf" "$jaas")
 [[ -n $QUOLL_JOIN || -f $ZOO_DATA_DIR/myid ]] || write_file "$ZOO_DATA_DIR/myid" "$id"
 [[ -n $QUOLL_JOIN || -z $ZOO_MY_ID ]] || check_stored_id "$id_variable" "$id"
+if starts_server "$@"; then warn_of_unwritable_directories; fi
 
 exec "$@"

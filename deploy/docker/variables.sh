@@ -77,8 +77,7 @@ use_id() {
 check_stored_id() {
   local directory stored
   # The last setting counts. It may come from a mounted file or from another variable.
-  directory=$(tr -d '\0\r' <"$ZOO_CONF_DIR/zoo.cfg" |
-    LC_ALL=C sed -n -E 's/^[^#![:alnum:]]*dataDir[[:space:]=:]+(.*[^[:space:]])[[:space:]]*$/\1/p' | tail -n 1)
+  directory=$(configured_value dataDir <"$ZOO_CONF_DIR/zoo.cfg") || true
   directory=${directory:-$ZOO_DATA_DIR}
   [[ -f $directory/myid && -r $directory/myid ]] || return 0
   stored=$(head -n 1 "$directory/myid" | tr -cd 0-9)
@@ -95,20 +94,15 @@ use_log_level() {
   esac
 }
 
-# use_volume MOUNT DATA_DIR LOG_DIR: this image lacks MOUNT, so it exists only as a volume.
-use_volume() {
-  [[ -d $1 && $ZOO_DATA_DIR == /data && ! -f /data/myid ]] || return 0
-  ZOO_DATA_DIR=$2
-  [[ $ZOO_DATA_LOG_DIR == /datalog && ! -d /datalog/version-2 ]] || return 0
-  if [[ -d $3 || -w $1 ]]; then ZOO_DATA_LOG_DIR=$3; else ZOO_DATA_LOG_DIR=$2; fi
-}
-
 # Kubernetes and Docker links describe each service, such as one named zookeeper, in variables.
 forget_service_links() {
   local name
   for name in "${!ZOO_@}" "${!ZOOKEEPER_@}" "${!QUOLL_ARCHIVE_@}"; do
     if [[ ${!name} =~ ^(tcp|udp):// || $name =~ _SERVICE_(HOST|PORT)|_PORT_[0-9]+_(TCP|UDP) ]]; then
       unset "$name"
+    elif [[ $name == *_NAME && ${!name} == /*/* ]]; then
+      # A link also copies every variable of the other container.
+      unset "$name" $(compgen -v "${name%NAME}ENV_")
     fi
   done
 }

@@ -1,0 +1,66 @@
+# Chooses the data directories from the container's volumes. Sourced by entrypoint.sh.
+
+# Succeeds if the path, or a parent of it other than /, is a mount point.
+is_mounted() {
+  local point path
+  path=$(readlink -m -- "$1")
+  while read -r _ _ _ _ point _; do
+    # The kernel writes a space as \040.
+    printf -v point %b "${point//\\/\\0}"
+    [[ $path/ != "$point"/* ]] || return 0
+  done </proc/self/mountinfo
+  return 1
+}
+
+has_files() {
+  [[ -n $(ls -A -- "$1" 2>/dev/null) ]]
+}
+
+# use_volume PARENT DATA_DIR LOG_DIR: chooses another image's directories if they are in use.
+# This image has them too, but empty, so files decide first, and mounts second.
+use_volume() {
+  [[ -d $1 && $ZOO_DATA_DIR == /data && ! -f /data/myid ]] || return 0
+  # A dynamic observer has no myid.
+  [[ ! -d /data/quoll || -d $2/quoll ]] || return 0
+  refuse_misplaced_link "$1" "$2"
+  has_files "$2" || has_files "$3" || is_mounted "$2" || is_mounted "$3" || return 0
+  ZOO_DATA_DIR=$2
+  [[ $ZOO_DATA_LOG_DIR == /datalog && ! -d /datalog/version-2 ]] || return 0
+  ZOO_DATA_LOG_DIR=$2
+  if [[ -d $3 ]]; then
+    if has_files "$3/quoll" || has_files "$3/version-2" || is_mounted "$3"; then ZOO_DATA_LOG_DIR=$3; fi
+  elif [[ -w $1 ]] && is_mounted "$3" && ! has_files "$2/quoll/log"; then
+    ZOO_DATA_LOG_DIR=$3
+  fi
+}
+
+# refuse_misplaced_link PARENT DATA_DIR: images up to 0.8.0 lack these directories, so a derived
+# image could create one with "ln -s". That command now puts its link inside the directory.
+refuse_misplaced_link() {
+  local found
+  [[ ! -d $2/quoll ]] && ! is_mounted "$2" || return 0
+  found=$(find -L "$1" -maxdepth 5 -path '*/quoll/snapshots' -print -quit 2>/dev/null) || true
+  [[ -z $found ]] ||
+    fail "found data in ${found%/*/*} instead of $2; correct the mount, or remove the image's directory before you create a link in its place"
+}
+
+# Prints the last value of a key in the zoo.cfg on standard input.
+configured_value() {
+  tr -d '\0\r' | LC_ALL=C sed -n -E "s/^[^#![:alnum:]]*$1[[:space:]=:]+(.*[^[:space:]])[[:space:]]*\$/\\1/p" | tail -n 1
+}
+
+permission_advice() {
+  printf %s "make $1 writable by uid $UID"
+  [[ $QUOLL_IMAGE == drop-in ]] ||
+    printf %s ", or use the drop-in image (--target drop-in, or the tag VERSION-drop-in), which takes ownership of root's directories"
+}
+
+# Only a warning, because the server's arguments can name other directories.
+warn_of_unwritable_directories() {
+  local key directory
+  for key in dataDir dataLogDir; do
+    directory=$(configured_value $key <"$ZOO_CONF_DIR/zoo.cfg") || true
+    [[ ! -d $directory || -w $directory || -w $directory/quoll ]] ||
+      echo "warning: cannot write to $key; $(permission_advice "$directory")" >&2
+  done
+}
