@@ -10,6 +10,7 @@ import { Op } from '../protocol/constants.ts';
 import type { Caller } from './caller.ts';
 import { operationOf } from './opcodes.ts';
 import type { Services } from './services.ts';
+import { mayHaveStaleSizes } from './stale-sizes.ts';
 import type { Stall } from './waits.ts';
 
 /** Why the connection must not execute any request now; null if it may. */
@@ -100,12 +101,12 @@ export function waitsForReads(caller: Caller, opcode: number): boolean {
 }
 
 /**
- * A server in an ensemble cannot know what the log holds ahead of a deferred read, so it assumes
- * the largest values. A standalone server has those writes in memory, and already limits them.
+ * A server that lags cannot know what the log holds ahead of a deferred read, so it assumes the
+ * largest values. On any other server, only the writes in flight can enlarge them.
  */
 function mayOutgrowLimits({ pending, context }: Caller): boolean {
   const { unknownValues } = pending;
-  if (unknownValues === 0 || context.replica.paxos.status.isAlone) return false;
+  if (unknownValues === 0 || !mayHaveStaleSizes(context.replica)) return false;
   if (unknownValues >= REQUESTS_DEFERRED_MAX) return true;
   // With a raised `jute.maxbuffer`, the rules below would allow no pipeline of reads and writes.
   if (pending.barriers === 0) return false;

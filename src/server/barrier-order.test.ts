@@ -158,12 +158,24 @@ describe('reads whose values grow before they run', () => {
     return [encoded(Op.multiRead, reads, 2)];
   };
 
-  function serverWithValues(count: number) {
+  const CURRENT = { role: 'follower', missesHeartbeats: false, lacksEntries: false, lagMs: 0 };
+
+  /** By default, it is a follower that has not received all decided entries. */
+  function serverWithValues(
+    count: number,
+    signs: Partial<typeof CURRENT> = { lacksEntries: true },
+  ) {
     const scene = serverWithBarriers();
     const { server, peer, other } = scene;
     const paths = Array.from({ length: count }, (_, i) => `/v${i}`);
     for (const path of paths) server.exchange(other, request(1, Op.create, createBody(path, '')));
     server.exchange(peer, request(1, Op.getData, pathBody('/keeper/feature_flags', false)));
+    const { role, missesHeartbeats, lacksEntries, lagMs } = { ...CURRENT, ...signs };
+    const { paxos, liveness } = server.replica;
+    Object.defineProperty(paxos.status, 'role', { value: role });
+    Object.defineProperty(paxos.status, 'missesHeartbeats', { value: missesHeartbeats });
+    Object.defineProperty(liveness.lag, 'lagMs', { value: lagMs });
+    liveness.lag.awaitsSlotAfter = () => lacksEntries;
     const grow = (): void => {
       for (const path of paths)
         server.exchange(other, request(1, Op.setData, setBody(path, LARGE)));
@@ -216,22 +228,40 @@ describe('reads whose values grow before they run', () => {
   });
 
   it.each([
-    [100, 110, true],
-    [100, 130, false],
-    [900, 90, true],
-    [900, 110, false],
-    [1_100, 0, false],
-  ])('%i + %i ms after a write arrived, the next passes them: %s', (tookMs, laterMs, passes) => {
-    const { server, peer, paths, connection } = serverWithValues(100);
-    const clock = vi.spyOn(server.clock, 'monotonicMs');
-    const fromMs = server.clock.monotonicMs();
-    peer.send(set(1, ''));
-    clock.mockReturnValue(fromMs + tookMs);
-    server.clock.settle();
-    clock.mockReturnValue(fromMs + tookMs + laterMs);
+    [{}, true],
+    [{ lagMs: 999 }, true],
+    [{ lagMs: 1_000 }, false],
+    [{ missesHeartbeats: true }, false],
+    [{ role: 'leader', missesHeartbeats: true, lagMs: 5_000 }, true],
+  ])('on a server with %j, a write passes any number of them: %s', (signs, passes) => {
+    const { peer, paths, connection } = serverWithValues(100, signs);
     peer.send(Buffer.concat([sync(1), ...getEach(paths), ...listing(), set(3, '')]));
     expect(connection.wait).toBe(passes ? null : 'earlier-requests');
   });
+
+  it.each([
+    [100, 110, 0, true],
+    [100, 130, 0, false],
+    [3_000, 990, 999, true],
+    [3_000, 1_010, 0, false],
+    [3_000, 0, 1_000, false],
+  ])(
+    '%i + %i ms after a write, with a lag of %i ms, the next passes: %s',
+    (tookMs, laterMs, lagMs, passes) => {
+      const { server, peer, paths, connection } = serverWithValues(100, {
+        lacksEntries: true,
+        lagMs,
+      });
+      const clock = vi.spyOn(server.clock, 'monotonicMs');
+      const fromMs = server.clock.monotonicMs();
+      peer.send(set(1, ''));
+      clock.mockReturnValue(fromMs + tookMs);
+      server.clock.settle();
+      clock.mockReturnValue(fromMs + tookMs + laterMs);
+      peer.send(Buffer.concat([sync(1), ...getEach(paths), ...listing(), set(3, '')]));
+      expect(connection.wait).toBe(passes ? null : 'earlier-requests');
+    },
+  );
 
   it('a write passes fewer of them behind a sync if values may be larger', () => {
     const { server, peer, paths, connection } = serverWithValues(8);

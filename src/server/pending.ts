@@ -74,7 +74,7 @@ export class PendingRequests {
   unknownValues = 0;
   /** Those among them that a write follows, so that their reads cannot pause. */
   passedValues = 0;
-  /** Until then, the sizes in the local tree count as known. */
+  /** Until then, the sizes in the local tree count as known. See `trustsSizes`. */
   currentUntilMs = 0;
   /** The entry with the id `afterSetId` follows a write that sets the data of the znode `setRow`. */
   afterSetId = -1;

@@ -149,9 +149,7 @@ it.each([
   const session = await testbed.settle(testbed.open());
   const round = () => Promise.all([...reads, write].map((operation) => operation(session)));
   const latencies = await testbed.settle(testbed.repeat(24, 25, round));
-  // Only an applied write shows that the server does not lag.
-  expect(Math.max(...latencies)).toBeLessThan((4 + ALLOWANCE) * 100);
-  expect(Math.max(...latencies.slice(12))).toBeLessThan((1 + ALLOWANCE) * 100);
+  expect(Math.max(...latencies)).toBeLessThan((1 + ALLOWANCE) * 100);
 });
 
 it('a read sees what another server at its site has just acknowledged', async () => {
