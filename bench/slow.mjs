@@ -8,16 +8,16 @@ import { measure } from '../test/slow/lib/measure.mjs';
 import { SCENARIOS, scenarioOf } from '../test/slow/lib/scenarios.mjs';
 import { requireLts } from './lts.mjs';
 import { describeHardware, machineFacts, waitUntilIdle } from './machine.mjs';
-import { differencesOf, THIS_BUILD } from './slow/faults.mjs';
+import { BACKLOG_BASELINE, differencesOf, THIS_BUILD } from './slow/faults.mjs';
 import { identityOf, setupOf, titleOf } from './slow/identity.mjs';
 import { describeDifference, tableOf, withTable } from './slow/report.mjs';
 import { complete } from './slow/schedule.mjs';
 import { Store } from './slow/store.mjs';
 
-const BUILDS = `${THIS_BUILD},released,zookeeper-3.10.0`;
+const BUILDS = `${THIS_BUILD},released,${BACKLOG_BASELINE},zookeeper-3.10.0`;
 const USAGE = `node bench/slow.mjs [options] [SCENARIO...]
 
-Runs the scenarios that have no stored result, and repeats those in which this build looks worse.
+Runs each scenario at least three times on this build and once on the others, counting stored runs.
 Exits with 1 after a fault, or if a scenario could not be run. A name may end in *.
 
   --markdown FILE  write the table into FILE; needs all scenarios and builds, and the Node.js LTS

@@ -1,5 +1,6 @@
-// The differences that are no faults. Each has a row with its reason, under the same title, in
-// docs/reference/compatibility.md.
+// The differences from ZooKeeper that are no faults. Each has a row with its reason, under the same
+// title, in docs/reference/compatibility.md.
+import { median } from '../stats.mjs';
 
 /** The goals are 5 s for sessions of 30 s, and 3 s for sessions of 18 s. */
 const OUTAGE_SHARE = 1 / 6;
@@ -11,7 +12,7 @@ const RESENT_READ_MS_MAX = 1_000;
 const RECONNECT_MS_MAX = 2_000;
 
 const isDisconnection = ({ record }) => ['disconnections', 'lostLeaderships'].includes(record);
-const isAgainstZooKeeper = ({ build }) => build.startsWith('zookeeper');
+export const isZooKeeper = (build) => build.startsWith('zookeeper');
 
 const lacksLeader = ({ step, isFaulty }) =>
   step.lacksLeader === 'all' || (step.lacksLeader === 'faulty' && isFaulty);
@@ -21,8 +22,7 @@ const isBeyondGoals = ({ step, sessionSeconds }) =>
 
 const isWriteGapUntilReconnected = (difference) =>
   difference.record === 'writeGapMs' &&
-  isAgainstZooKeeper(difference) &&
-  Math.min(...difference.ours) <= Math.max(...difference.theirs) + RECONNECT_MS_MAX;
+  median(difference.ours) <= Math.max(...difference.theirs) + RECONNECT_MS_MAX;
 
 const outlastsSessionEverywhere = ({ step, sessionSeconds }) =>
   step.outageSeconds > sessionSeconds &&
@@ -30,12 +30,10 @@ const outlastsSessionEverywhere = ({ step, sessionSeconds }) =>
 
 /** The server must make its clients move before a Java client's own read timeout would. */
 const isWriteGapUntilMoved = ({ record, ours, sessionSeconds }) =>
-  record === 'writeGapMs' && Math.min(...ours) < (sessionSeconds * 1_000 * 2) / 3;
+  record === 'writeGapMs' && median(ours) < (sessionSeconds * 1_000 * 2) / 3;
 
 const isOnLaggingFollower = (difference) =>
-  isAgainstZooKeeper(difference) &&
-  difference.scenario.startsWith('follower-lag') &&
-  difference.isFaulty;
+  difference.scenario.startsWith('follower-lag') && difference.isFaulty;
 
 /** Each function takes a difference of `faults.mjs`. */
 export const ACCEPTED = {
@@ -46,12 +44,9 @@ export const ACCEPTED = {
     lacksLeader(difference) &&
     isBeyondGoals(difference),
   'Sessions shorter than an outage between all servers': (difference) =>
-    difference.record === 'expired' &&
-    isAgainstZooKeeper(difference) &&
-    outlastsSessionEverywhere(difference),
+    difference.record === 'expired' && outlastsSessionEverywhere(difference),
   'Clients of a leader with heavy packet loss': (difference) =>
     (isDisconnection(difference) || isWriteGapUntilMoved(difference)) &&
-    isAgainstZooKeeper(difference) &&
     difference.scenario === 'leader-loss' &&
     difference.isFaulty,
   'Writers on a lagging follower': (difference) =>
@@ -62,15 +57,14 @@ export const ACCEPTED = {
     difference.scenario === 'follower-lag-16',
   'Garbage collection with very little CPU time': (difference) =>
     (isDisconnection(difference) || ['readMs', 'writeGapMs'].includes(difference.record)) &&
-    isAgainstZooKeeper(difference) &&
     ['all-cpu', 'all-cpu-tls'].includes(difference.scenario),
   'Reads on a saturated link': (difference) =>
     difference.record === 'readMs' &&
-    isAgainstZooKeeper(difference) &&
     difference.scenario.startsWith('all-bandwidth') &&
-    Math.min(...difference.ours) < RESENT_READ_MS_MAX,
+    median(difference.ours) < RESENT_READ_MS_MAX,
 };
 
 export function acceptedAs(difference) {
+  if (!isZooKeeper(difference.build)) return undefined;
   return Object.keys(ACCEPTED).find((title) => ACCEPTED[title](difference));
 }

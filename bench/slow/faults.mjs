@@ -1,18 +1,23 @@
 // The rule that says when this build is worse than another, and which runs it still needs.
 import { isTime, RECORDS } from '../../test/slow/lib/records.mjs';
-import { acceptedAs } from './accepted.mjs';
+import { median } from '../stats.mjs';
+import { acceptedAs, isZooKeeper } from './accepted.mjs';
 
 export const THIS_BUILD = 'quoll';
-export const RUNS = 3;
+/** Version 0.7.0. On slow disks, the backlog of 0.8.0 is so long that any build would pass. */
+export const BACKLOG_BASELINE = 'released-5398134a';
+const RUNS = 3;
+/** Only for this build: further runs of another would raise its worst run, which is the limit. */
+const NOISY_RUNS = 5;
 const TIME_FACTOR = 1.25;
 const TIME_MARGIN_MS = 100;
 
-/** Compares our best run with their worst, so a further run can only remove a difference. */
+/** Compares our median with their worst run. */
 export function isWorse(record, ours, theirs) {
-  const best = Math.min(...ours);
+  const usual = median(ours);
   const worst = Math.max(...theirs);
-  if (!isTime(record)) return best > worst;
-  return best > worst * TIME_FACTOR && best > worst + TIME_MARGIN_MS;
+  if (!isTime(record)) return usual > worst;
+  return usual > worst * TIME_FACTOR && usual > worst + TIME_MARGIN_MS;
 }
 
 export const recordedSteps = (scenario) => scenario.steps.filter(({ title }) => title);
@@ -29,33 +34,49 @@ function figuresOf(scenario, run) {
   );
 }
 
-/**
- * Where this build has been worse in every run so far. `runs` maps each build to its runs of the
- * scenario. A difference has the title under which it is `accepted`, or it `isFault`, or it needs
- * more runs.
- */
-export function differencesOf(scenario, runs) {
-  const { [THIS_BUILD]: own = [], ...others } = runs;
+/** Beside another release, the backlog's baseline is compared only in that record. */
+function isCompared(record, build, builds) {
+  if (record === 'backlogMs') return !isZooKeeper(build);
+  return build !== BACKLOG_BASELINE || builds.every((one) => one === build || isZooKeeper(one));
+}
+
+/** Each figure with its values in our runs and in those of each other build. */
+function comparisonsOf(scenario, { [THIS_BUILD]: own = [], ...others }) {
   if (own.length === 0) return [];
   const measured = Object.entries(others).filter(([, list]) => list.length > 0);
   return measured.flatMap(([build, list]) =>
-    figuresOf(scenario, own[0]).flatMap(({ figure, valueIn }) => {
-      const difference = { ...figure, build, ours: own.map(valueIn), theirs: list.map(valueIn) };
-      if (!isWorse(figure.record, difference.ours, difference.theirs)) return [];
-      const accepted = acceptedAs(difference);
-      const isFault = accepted === undefined && own.length >= RUNS && list.length >= RUNS;
-      return [{ ...difference, accepted, isFault }];
-    }),
+    figuresOf(scenario, own[0])
+      .filter(({ figure }) => isCompared(figure.record, build, Object.keys(others)))
+      .map(({ figure, valueIn }) => {
+        const comparison = { ...figure, build, ours: own.map(valueIn), theirs: list.map(valueIn) };
+        return { ...comparison, accepted: acceptedAs(comparison) };
+      }),
   );
 }
 
-/** The builds that must run the scenario next: each once, and again only while it looks worse. */
+/** The build that must run again before the comparison is decided; null if none must. */
+function nextBuildFor({ record, build, ours, theirs, accepted }) {
+  if (ours.length < RUNS) return THIS_BUILD;
+  const worseRuns = ours.filter((value) => isWorse(record, [value], theirs)).length;
+  if (worseRuns === 0 || accepted !== undefined) return null;
+  if (theirs.length < RUNS) return build;
+  const isNoisy = worseRuns < ours.length;
+  return isNoisy && ours.length < NOISY_RUNS ? THIS_BUILD : null;
+}
+
+/**
+ * Where this build is worse so far. `runs` maps each build to its runs of the scenario. A difference
+ * has the title under which it is `accepted`, or it `isFault`, or it needs more runs.
+ */
+export function differencesOf(scenario, runs) {
+  return comparisonsOf(scenario, runs)
+    .filter(({ record, ours, theirs }) => isWorse(record, ours, theirs))
+    .map((one) => ({ ...one, isFault: one.accepted === undefined && nextBuildFor(one) === null }));
+}
+
+/** The builds that must run the scenario next. */
 export function buildsToRun(scenario, runs) {
   const missing = Object.keys(runs).filter((build) => runs[build].length === 0);
   if (missing.length > 0) return missing;
-  const open = differencesOf(scenario, runs).filter((one) => !one.accepted && !one.isFault);
-  const next = open.map(({ build, ours, theirs }) =>
-    ours.length <= theirs.length ? THIS_BUILD : build,
-  );
-  return [...new Set(next)];
+  return [...new Set(comparisonsOf(scenario, runs).flatMap((one) => nextBuildFor(one) ?? []))];
 }

@@ -6,7 +6,7 @@ import { combine } from '../../test/slow/lib/records.mjs';
 import { SCENARIOS, scenarioOf } from '../../test/slow/lib/scenarios.mjs';
 import { UNTIMED } from '../../test/slow/lib/untimed.mjs';
 import { ACCEPTED } from './accepted.mjs';
-import { differencesOf, isWorse } from './faults.mjs';
+import { BACKLOG_BASELINE, differencesOf, isWorse } from './faults.mjs';
 import { tableOf, withTable } from './report.mjs';
 import { complete } from './schedule.mjs';
 import { Store } from './store.mjs';
@@ -15,6 +15,7 @@ const IDENTITIES = { quoll: 'a', released: 'b', zookeeper: 'c' };
 const scenario = scenarioOf('outage-servers-5');
 const group = (records) => ({ isFaulty: false, sessionSeconds: 30, ...combine([]), ...records });
 const runWith = (...groups) => [{ groups: groups.map(group) }];
+const thrice = (value) => [value, value, value];
 const page = (path) => readFileSync(new URL(`../../${path}`, import.meta.url), 'utf8');
 
 let directory;
@@ -40,19 +41,19 @@ async function compare(gaps, identities = IDENTITIES) {
 }
 
 test.each([
-  ['expired', [1, 1, 2], [0, 0, 0], true],
-  ['expired', [1, 2, 2], [0, 0, 1], false],
-  ['readMs', [1_251, 1_300, 1_400], [900, 950, 1_000], true],
-  ['readMs', [1_250, 1_300, 1_400], [900, 950, 1_000], false],
-  ['readMs', [111, 200, 200], [5, 5, 10], true],
-  ['readMs', [110, 200, 200], [5, 5, 10], false],
+  ['expired', [40, 40, 0], [0, 0, 0], true],
+  ['expired', [1, 1, 2], [0, 0, 1], false],
+  ['readMs', [900, 1_251, 1_400], [900, 950, 1_000], true],
+  ['readMs', [900, 1_250, 1_400], [900, 950, 1_000], false],
+  ['readMs', [5, 111, 200], [5, 5, 10], true],
+  ['readMs', [5, 110, 200], [5, 5, 10], false],
 ])('%s of %j against %j is worse: %s', (record, ours, theirs, expected) => {
   expect(isWorse(record, ours, theirs)).toBe(expected);
 });
 
-test('a result that looks no worse is run once on each build', async () => {
-  const { ran, faults } = await compare({ quoll: [500], released: [500], zookeeper: [900] });
-  expect(ran).toEqual(['quoll', 'released', 'zookeeper']);
+test('a result that looks no worse takes three runs of this build, and one of the others', async () => {
+  const { ran, faults } = await compare({ quoll: thrice(500), released: [500], zookeeper: [900] });
+  expect(ran).toEqual(['quoll', 'released', 'zookeeper', 'quoll', 'quoll']);
   expect(faults).toEqual([]);
 });
 
@@ -63,24 +64,43 @@ test('a fault takes three runs, of only the two builds that differ', async () =>
   expect(faults).toEqual(['released']);
 });
 
-test('the repeats end as soon as the ranges overlap', async () => {
-  const { ran, faults } = await compare({ quoll: [900, 500], released: [500], zookeeper: [500] });
-  expect(ran).toHaveLength(4);
-  expect(faults).toEqual([]);
+test.each([
+  [[500, 900, 900, 500, 900], ['released']],
+  [[500, 500, 900, 900, 900], ['released']],
+  [[900, 900, 500, 500, 500], []],
+])('the noisy runs %j are judged by the median of five: %j', async (gaps, expected) => {
+  const { ran, faults } = await compare({
+    quoll: [...gaps],
+    released: thrice(500),
+    zookeeper: [900],
+  });
+  expect(ran).toHaveLength(9);
+  expect(faults).toEqual(expected);
+});
+
+test('the backlog is compared with its baseline, even if the latest release is no better', () => {
+  const [bad, good] = [9_000, 2_000].map((ms) => thrice(runWith({ backlogMs: ms, readMs: ms })));
+  const faultsOf = (others) =>
+    differencesOf(scenario, { quoll: bad, [BACKLOG_BASELINE]: good, ...others })
+      .filter(({ isFault }) => isFault)
+      .map(({ build, record }) => [build, record]);
+  expect(faultsOf({ released: bad, zookeeper: good })).toEqual([[BACKLOG_BASELINE, 'backlogMs']]);
+  expect(faultsOf({}).map(([, record]) => record)).toEqual(['readMs', 'backlogMs']);
 });
 
 test('an interrupted comparison continues, and a new build reuses the others', async () => {
   await expect(compare({ quoll: [500], released: ['interrupt'] })).rejects.toThrow('interrupted');
-  const resumed = await compare({ released: [500], zookeeper: [500] });
-  expect(resumed.ran).toEqual(['released', 'zookeeper']);
-  const rebuilt = await compare({ quoll: [500] }, { ...IDENTITIES, quoll: 'new' });
-  expect(rebuilt.ran).toEqual(['quoll']);
+  const resumed = await compare({ quoll: [500, 500], released: [500], zookeeper: [500] });
+  expect(resumed.ran).toEqual(['released', 'zookeeper', 'quoll', 'quoll']);
+  const rebuilt = await compare({ quoll: thrice(500) }, { ...IDENTITIES, quoll: 'new' });
+  expect(rebuilt.ran).toEqual(thrice('quoll'));
 });
 
 test('a run that fails twice is reported, and not stored', async () => {
   const { givenUp } = await compare({ quoll: [500], released: [500] });
   expect(givenUp).toEqual(['outage-servers-5 on zookeeper']);
-  expect((await compare({ zookeeper: [500] })).ran).toEqual(['zookeeper']);
+  const { ran } = await compare({ quoll: [500, 500], zookeeper: [500] });
+  expect(ran).toEqual(['zookeeper', 'quoll', 'quoll']);
 });
 
 test('a stored run outlasts a new title, but not another action or setup', () => {
@@ -119,11 +139,13 @@ test.each([
   ['leader-loss', { writeGapMs: 17_000 }, false],
   ['all-bandwidth', { readMs: 500 }, true],
   ['all-bandwidth', { readMs: 1_500 }, false],
-])('in %s, %j is accepted: %s', (name, records, expected) => {
+])('in %s, %j is accepted, but only against ZooKeeper: %s', (name, records, expected) => {
   const twice = (run) => [...run, ...run];
-  const runs = { quoll: [twice(runWith(records))], zookeeper: [twice(runWith({}))] };
-  const [difference] = differencesOf(scenarioOf(name), runs);
-  expect(difference.accepted !== undefined).toBe(expected);
+  const isAcceptedAgainst = (build) => {
+    const runs = { quoll: [twice(runWith(records))], [build]: [twice(runWith({}))] };
+    return differencesOf(scenarioOf(name), runs)[0].accepted !== undefined;
+  };
+  expect(['zookeeper', 'released'].map(isAcceptedAgainst)).toEqual([expected, false]);
 });
 
 test('the manual gives a reason for each accepted difference', () => {
@@ -139,7 +161,8 @@ test('the table counts all clients, and times those of the healthy servers', () 
     zookeeper: [runWith({ writeGapMs: 11_040, unrecovered: 1 })],
   };
   const table = tableOf([{ scenario, runs }], ['Q', 'Z'], 'two cores');
-  const row = 'servers (no full recovery: Z) | 3 / 0 | 0 / 0 | 0 / 0 | 0.40 / 11.0 | 0.00 / 0.00 |';
+  const row =
+    'servers (no full recovery: Z) | 3 / 0 | 0 / 0 | 0 / 0 | 0.40 / 11.0 | 0.00 / 0.00 | 0.00 / 0.00 |';
   expect(withTable(page('bench/results.md'), table)).toContain(row);
 });
 

@@ -1,6 +1,8 @@
 import java.net.InetSocketAddress;
+import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Collection;
+import java.util.Deque;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -14,12 +16,13 @@ import org.apache.curator.framework.recipes.leader.LeaderLatchListener;
 import org.apache.curator.framework.state.ConnectionState;
 import org.apache.curator.retry.RetryForever;
 import org.apache.zookeeper.AddWatchMode;
+import org.apache.zookeeper.Op;
 import org.apache.zookeeper.Watcher;
 import org.apache.zookeeper.ZooKeeper;
 import org.apache.zookeeper.client.ConnectStringParser;
 import org.apache.zookeeper.client.HostProvider;
 
-/** Leader latches, writers and readers. ../lib/clients.mjs describes the commands. */
+/** The Java clients of a run. ../lib/clients.mjs describes the commands. */
 public final class Clients {
   private static final int SMALL_VALUE_BYTES = 1000;
   private static final int RETRY_MS = 20;
@@ -39,6 +42,11 @@ public final class Clients {
           client.open(arguments);
           clients.add(client);
         }
+      }
+      case "mix" -> {
+        Client client = new Mixer(arguments.getProperty("znodes").split(","));
+        client.open(arguments);
+        clients.add(client);
       }
       case "values" -> {
         for (Client client : clients) {
@@ -209,6 +217,50 @@ public final class Clients {
 
     String collect() {
       time("writeGapMs", wroteMs);
+      return super.collect();
+    }
+  }
+
+  /**
+   * Sends a multiRead and a write in each round, without waiting for earlier rounds, as the threads
+   * of an application that share a connection do. Its backlog is the age of the oldest open round.
+   * A round that fails stays open until a later one succeeds.
+   */
+  private static final class Mixer extends Client {
+    private final List<Op> reads = new ArrayList<>();
+    private final Deque<Long> openSinceMs = new ArrayDeque<>();
+    private volatile boolean hasRead;
+    private volatile int completed = 0;
+
+    Mixer(String[] znodes) {
+      for (String znode : znodes) reads.add(Op.getData(znode));
+    }
+
+    boolean work() throws Exception {
+      int asked = probe;
+      long sentMs = begin();
+      ZooKeeper zk = zk();
+      zk.multi(reads, (code, znode, context, results) -> hasRead = code == 0, null);
+      zk.setData(reads.get(0).getPath(), new byte[10], -1, (code, znode, context, stat) -> {
+        if (code == 0 && hasRead) complete(sentMs, asked);
+      }, null);
+      return completed == asked;
+    }
+
+    private synchronized long begin() {
+      openSinceMs.add(nowMs());
+      return openSinceMs.getLast();
+    }
+
+    private synchronized void complete(long sentMs, int asked) {
+      while (!openSinceMs.isEmpty() && openSinceMs.getFirst() <= sentMs) {
+        time("backlogMs", openSinceMs.removeFirst());
+      }
+      completed = asked;
+    }
+
+    synchronized String collect() {
+      if (!openSinceMs.isEmpty()) time("backlogMs", openSinceMs.getFirst());
       return super.collect();
     }
   }

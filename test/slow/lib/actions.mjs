@@ -103,11 +103,15 @@ export const ACTIONS = {
     await site.ensemble.network.lose([], 0);
   },
   lag: keepLagging,
-  async slowDisk({ ensemble: { disks }, faulty }, syncMs, ms) {
-    disks.delay(faulty, syncMs);
+  /** Slows the disk of the faulty server, or all disks if the scenario has no such server. */
+  async slowDisk({ ensemble: { disks }, ids, faulty }, syncMs, ms) {
+    const slowed = faulty === undefined ? ids : [faulty];
+    for (const id of slowed) disks.delay(id, syncMs);
     await pauseMs(ms);
-    assert.ok(disks.delayedSyncs(faulty) > 0, 'no sync was delayed');
-    disks.delay(faulty, 0);
+    for (const id of slowed) {
+      assert.ok(disks.delayedSyncs(id) > 0, 'no sync was delayed');
+      disks.delay(id, 0);
+    }
   },
   values: ({ clients }, sessionSeconds, bytes) => clients.setValueBytes(sessionSeconds, bytes),
   fill: ({ ensemble, ids }, znodes, logBytes) => fill(ensemble.member(ids[0]), znodes, logBytes),

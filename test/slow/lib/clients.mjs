@@ -1,6 +1,7 @@
 // The applications of a run: stock Curator and kazoo clients, so that they are the same for every
 // build. The two programs in ../clients take these commands:
-//   open     starts one client of each kind, under `path` and on the first of `servers`
+//   open     starts a group of clients, under `path` and on the first of `servers`
+//   mix      adds to that group a client that mixes reads of `znodes` with writes
 //   probe    makes every client show, from now on, that it works
 //   pending  counts the clients that have not shown it yet
 //   collect  returns the records of each client, and resets them
@@ -18,7 +19,9 @@ import { combine } from './records.mjs';
 /** Debian's Python, which has kazoo. */
 export const PYTHON = '/usr/bin/python3';
 /** A latch, a lock, a writer and a reader. */
-export const CLIENTS_PER_GROUP = 4;
+const CLIENTS_PER_GROUP = 4;
+/** More than the 64 values of unknown size that a write may pass on a lagging server. */
+const MIXED_ZNODES = Array.from({ length: 70 }, (_, i) => `/m${i}`);
 
 const SOURCES = join(import.meta.dirname, '../clients');
 /** Not from `quick-jvm.mjs`, whose import would also slow down ZooKeeper's servers. */
@@ -44,7 +47,11 @@ async function compile() {
 
 async function createZnodes(member, groups) {
   const connection = await Connection.open(member);
-  const paths = ['/import', ...groups.flatMap(({ path }) => [path, `${path}/value`])];
+  const paths = [
+    '/import',
+    ...MIXED_ZNODES,
+    ...groups.flatMap(({ path }) => [path, `${path}/value`]),
+  ];
   const parts = paths.map((path) => ({ kind: 'create', path, data: '', flags: 0 }));
   await connection.write({ kind: 'multi', parts });
   await connection.closeSession();
@@ -55,7 +62,10 @@ export class Clients {
   #groups = [];
   #logPath;
 
-  /** A group of clients starts on each of `members` for each of `sessionSeconds`. */
+  /**
+   * A group of clients starts on each of `members` for each of `sessionSeconds`. The last group also
+   * has the mixing client.
+   */
   async open(directory, members, { sessionSeconds, pauseMs }) {
     this.#logPath = join(directory, 'records.jsonl');
     compiled ??= compile();
@@ -73,6 +83,19 @@ export class Clients {
     await createZnodes(members[0], this.#groups);
     for (const { servers, seconds, path } of this.#groups)
       await this.#ask('open', { servers, path, pauseMs, timeoutMs: seconds * 1_000 });
+    const { servers, seconds, path } = this.#groups.at(-1);
+    await this.#ask('mix', {
+      servers,
+      path,
+      znodes: MIXED_ZNODES.join(),
+      timeoutMs: seconds * 1_000,
+    });
+  }
+
+  /** How many clients have started on server `id`. */
+  countOn(id) {
+    const groups = this.#groups.filter((group) => group.id === id);
+    return CLIENTS_PER_GROUP * groups.length + (groups.includes(this.#groups.at(-1)) ? 1 : 0);
   }
 
   get processes() {

@@ -6,6 +6,7 @@ export const RECORDS = {
   disconnections: 'Disconnections',
   writeGapMs: 'Longest gap between writes',
   readMs: 'Longest read',
+  backlogMs: 'Backlog of the mixing client',
   unrecovered: 'Clients and servers that did not recover',
 };
 

@@ -177,6 +177,7 @@ export const SCENARIOS = [
   ...failures,
   ...illnesses,
   ...halfWorking,
+  single('disks', 'All disks take 1 s for each sync', [['slowDisk', 1_000, 15_000]]),
   ...kills,
   single('pause', 'All machines pause for 8 s', [['pause', 'machines', 8_000]], {
     lacksLeader: 'all',

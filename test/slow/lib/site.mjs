@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { Ensemble } from '../../lib/ensemble.mjs';
 import { eventually, pauseMs, waitFor } from '../../lib/waiting.mjs';
 import { ACTIONS, ROUTES } from './actions.mjs';
-import { CLIENTS_PER_GROUP, Clients } from './clients.mjs';
+import { Clients } from './clients.mjs';
 import { limitCpu, usedMs } from './cpu-limit.mjs';
 import { combine } from './records.mjs';
 
@@ -106,8 +106,8 @@ export class Site {
     assert.equal(await this.ensemble.roleOf(this.ids[0]), 'leader', 'the leader changed too early');
     // Under a lasting condition, a client's first handshake can time out on any machine.
     if (this.#scenario.condition !== undefined) return;
-    const expected = CLIENTS_PER_GROUP * this.#scenario.sessionSeconds.length;
     for (const id of this.ids) {
+      const expected = this.clients.countOn(id);
       const sessions = (await this.ensemble.ask(id, 'cons'))?.match(/sid=0x/g)?.length;
       assert.equal(sessions, expected, `server ${id} has ${sessions} of its ${expected} clients`);
     }
