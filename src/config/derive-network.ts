@@ -22,6 +22,7 @@ type ClientPort = Pick<
   | 'availabilityZone'
   | 'multiRead'
   | 'maxIdentities'
+  | 'maxUnreadBytes'
 >;
 
 function multiReadLimits({ settings }: Derivation): ServerConfig['multiRead'] {
@@ -36,6 +37,7 @@ export function deriveClientPort(d: Derivation, server: OwnServer | null): Clien
   const clientPort = portOf(d, server);
   const clientPortAddress = addressOf(d, server);
   if (clientPortAddress === undefined) noteDerived(d, 'clientPortAddress', '(all addresses)');
+  const unreadBytes = d.settings.get('quoll.maxUnreadBytes')?.value;
   const backlog = d.settings.number('clientPortListenBacklog');
   return {
     clientPort,
@@ -47,6 +49,7 @@ export function deriveClientPort(d: Derivation, server: OwnServer | null): Clien
     keeperExtensions: d.settings.boolean('quoll.keeperExtensions'),
     availabilityZone: d.settings.text('quoll.availabilityZone') ?? null,
     maxIdentities: d.settings.number('quoll.maxIdentities'),
+    maxUnreadBytes: typeof unreadBytes === 'number' ? unreadBytes : null,
     multiRead: multiReadLimits(d),
   };
 }

@@ -120,6 +120,8 @@ export interface ServerConfig {
   readonly keeperExtensions: boolean;
   readonly availabilityZone: string | null;
   readonly maxIdentities: number;
+  /** Null: the share of the memory budget. */
+  readonly maxUnreadBytes: number | null;
   readonly multiRead: MultiReadLimits;
 
   /** False: answers do not wait for the disk, and a power cut loses acknowledged writes. */

@@ -171,6 +171,12 @@ export interface ServerKeys {
    */
   readonly 'multiRead.maxResponseBytes'?: number;
   /**
+   * Memory for the unread replies and watch events of all clients. Above it, slow clients are
+   * disconnected. A multiRead reply above 16 MiB may fail with MarshallingError if too little of it
+   * is free. Default: a sixteenth of the memory.
+   */
+  readonly 'quoll.maxUnreadBytes'?: number | string;
+  /**
    * Maximum identities of one connection, including its address. Each slows its ACL checks.
    * Default: 64.
    */

@@ -90,7 +90,7 @@ export function createContext(options: ContextOptions): ServerContext {
     childLists: new ChildListCache(state.tree, memory.childListBytes),
     restores: new SlicedWorkQueue(replica.slices),
     largeReads: new LargeReadScheduler(replica, memory),
-    pool: new OutputPool(memory.unreadBytes),
+    pool: new OutputPool(config.maxUnreadBytes ?? memory.unreadBytes),
     audit: options.audit ?? null,
     subscriptions: history ? new Subscriptions(history, replica.clock, replica.turn) : null,
     onRequest: null,

@@ -456,6 +456,14 @@ const CASES: readonly Case[] = [
     otherwise: { lines: ['multiRead.maxOps=2', 'multiRead.maxResponseBytes=26'], expected: Err.ok },
   })),
   {
+    keys: ['quoll.maxUnreadBytes'],
+    lines: [ALL_WORDS, 'quoll.maxUnreadBytes=129m'],
+    probe: async (run) =>
+      (await run.word('mntr')).includes(`unread_output_max\t${129 * 2 ** 20}\n`),
+    expected: true,
+    otherwise: { lines: [ALL_WORDS], expected: false },
+  },
+  {
     keys: ['quoll.maxIdentities'],
     lines: ['quoll.maxIdentities=2'],
     probe: async (run) => {

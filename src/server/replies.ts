@@ -21,7 +21,7 @@ const GUARD_REFUSED =
   'guard refused: too many guards; run fewer commands at a time, or release the abandoned guards that "quoll status" lists';
 const REPLY_HEADER_BYTES = 20;
 const SLOW =
-  'connection closed: output buffer limit exceeded because the client is not reading its replies; fix the client if it stalls, or else add memory';
+  'connection closed: output buffer limit exceeded because the client is not reading its replies; fix the client if it stalls, or else add memory and raise quoll.maxUnreadBytes if it is set';
 /** A frame's length excludes the length field. */
 const LENGTH_BYTES = 4;
 /** Fewer children are encoded faster than a cache entry is allocated. */

@@ -18,7 +18,7 @@ const TOO_MANY_READS =
 const RESULTS_TOO_LARGE =
   'multiRead rejected: its results exceed the size limit; read fewer znodes at once, or raise multiRead.maxResponseBytes';
 const NO_MEMORY =
-  'read rejected: no memory for its reply; read fewer znodes at once, or add memory';
+  'read rejected: no memory for its reply; read fewer znodes at once, or add memory and raise quoll.maxUnreadBytes if it is set';
 
 /** Runs ZooKeeper's form of multiRead, and logs a refusal. */
 export function multiReadWithinLimits(caller: Caller, reader: Reader): number {

@@ -1,4 +1,8 @@
-import { JUTE_MAXBUFFER_DEFAULT, JUTE_MAXBUFFER_MAX } from '../../base/limits.ts';
+import {
+  CLIENT_OUTPUT_BYTES_MIN,
+  JUTE_MAXBUFFER_DEFAULT,
+  JUTE_MAXBUFFER_MAX,
+} from '../../base/limits.ts';
 import { FOUR_LETTER_WORDS } from '../four-letter-words.ts';
 import {
   accepted,
@@ -198,6 +202,14 @@ export const limits: KeySection = {
       null,
       "Maximum data and child names in one multiRead reply; 0 or -1 means only the limit of memory. ClickHouse's form is exempt.",
       { defaultNote: '64 MiB, if memory allows' },
+    ),
+    honoured(
+      'quoll.maxUnreadBytes',
+      // The replies to one connection's deferred reads must fit.
+      { kind: 'size', min: CLIENT_OUTPUT_BYTES_MIN, max: 1_099_511_627_776 },
+      null,
+      'Memory for the unread replies and watch events of all clients. Above it, slow clients are disconnected. A multiRead reply above 16 MiB may fail with MarshallingError if too little of it is free.',
+      { property: 'quoll.maxUnreadBytes', defaultNote: 'a sixteenth of the memory' },
     ),
     honoured(
       'quoll.maxIdentities',

@@ -152,7 +152,7 @@ export const LIMITS: Readonly<Record<LimitName, LimitRow>> = {
     ...BURSTS,
     subject: 'replies and events that clients have not read',
     effect: 'clients that do not read are disconnected',
-    advice: `Fix the client that stalls, or add memory. ${FIND_CLIENT}`,
+    advice: `Fix the client that stalls, or add memory and raise quoll.maxUnreadBytes if it is set. ${FIND_CLIENT}`,
   },
   'http-requests': {
     ...BURSTS,
