@@ -19,7 +19,12 @@ export async function buildConsole() {
     logLevel: 'warn',
     write: false,
     // With the hash, a page that outlives an upgrade cannot load a chunk of another version.
-    output: { minify: true, entryFileNames: 'console.js', chunkFileNames: '[name]-[hash].js' },
+    output: {
+      minify: true,
+      comments: { annotation: false },
+      entryFileNames: 'console.js',
+      chunkFileNames: '[name]-[hash].js',
+    },
   });
   // Browsers get these files without the package, so each carries its own notices.
   for (const { fileName, code, moduleIds } of output)
