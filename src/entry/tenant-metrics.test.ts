@@ -70,4 +70,8 @@ it('notes the limits for which an alert fires, without their hidden names', asyn
     severity: 'note',
     message: expect.stringContaining('(znodes of path#1, znodes of /slowed, sessions of tenant#1)'),
   });
+  await zk.deleteRecursive('/near/a');
+  await zk.deleteRecursive('/slowed/a');
+  const message = expect.stringContaining('(sessions of tenant#1)');
+  await expect.poll(note, { timeout: 30_000 }).toMatchObject({ message });
 });

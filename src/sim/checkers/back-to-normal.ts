@@ -16,8 +16,17 @@ const FROM_CLIENTS: readonly string[] = [
   'guard-abandoned',
   'quota-not-enforced',
   'tenant-delayed',
-  'tenant-near-limit',
   'tenant-refused',
+];
+
+/** Their causes outlast the faults and the clean-up. */
+const LASTING: readonly string[] = [
+  // Some runs begin with sequence counters that are about to wrap.
+  'sequence-near-end',
+  // It counts the elections of the last 15 minutes.
+  'frequent-elections',
+  // The workload's policy and znodes stay.
+  'tenant-near-limit',
 ];
 
 export interface Inspected {
@@ -65,12 +74,6 @@ function problemsOf(status: ServerStatus): string[] {
   ];
 }
 
-/**
- * Some runs begin with sequence counters that are about to wrap. The note on elections counts those
- * of the last 15 minutes.
- */
 function isLeftOver({ code }: Reason): boolean {
-  return (
-    code !== 'sequence-near-end' && code !== 'frequent-elections' && !FROM_CLIENTS.includes(code)
-  );
+  return !LASTING.includes(code) && !FROM_CLIENTS.includes(code);
 }
