@@ -332,8 +332,11 @@ export class LogWriter {
   }
 
   private async leave(file: DiskFile, others: Promise<void>): Promise<void> {
-    if (!this.options.forceSync) await this.syncer.sync(file);
-    await file.close();
+    try {
+      if (!this.options.forceSync) await this.syncer.sync(file);
+    } finally {
+      await file.close();
+    }
     await others;
   }
 
@@ -532,9 +535,12 @@ export class LogWriter {
     this.reader.close();
     await this.listed;
     await this.preallocator.close();
-    if (this.syncer.failure === null) await this.sync();
-    await this.leaving;
-    await this.syncer.close(this.file);
+    try {
+      if (this.syncer.failure === null) await this.sync();
+      await this.leaving;
+    } finally {
+      await this.syncer.close(this.file);
+    }
   }
 }
 

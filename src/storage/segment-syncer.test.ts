@@ -39,6 +39,21 @@ describe('without forceSync, a full disk at the fsync of a segment stops the log
   });
 });
 
+it.each([1, 2])(
+  'without forceSync, a failed fsync with %i segments leaves no lock',
+  async (count) => {
+    const disk = new SimDisk();
+    const { storage } = await recover(disk, { forceSync: false });
+    await settle();
+    disk.fault = (operation, path) =>
+      operation === 'sync' && path.endsWith('.qlog') ? 'EIO' : null;
+    while (storage.log.segments.length < count) await append(storage, [BODY]);
+    await expect(storage.close()).rejects.toThrow('EIO');
+    disk.fault = () => null;
+    await (await recover(disk)).storage.close();
+  },
+);
+
 it('without forceSync, a snapshot may sync the log at any point of a truncation', async () => {
   for (let turns = 0; turns < 40; turns++) {
     const disk = new SimDisk();

@@ -616,7 +616,15 @@ export class Storage {
     await this.retention?.stop();
     await this.scrubber?.stop();
     await this.install?.abort();
-    await this.opened?.close();
+    await this.opened?.close().catch(async (error: unknown) => {
+      // A failed fsync leaves no write in flight, so another server may open the directory.
+      if (error instanceof DiskError) await this.unlock();
+      throw error;
+    });
+    await this.unlock();
+  }
+
+  private async unlock(): Promise<void> {
     this.hadSuperblock ??= await this.superblock.isAnyAtPath().catch(() => false);
     await this.superblock.close();
     for (const lock of this.locks) await lock.release();
