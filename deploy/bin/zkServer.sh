@@ -139,6 +139,10 @@ start() {
   fi
   { mkdir -p "$log_dir" "$(dirname "$pid_file")" && : >>"$output" && : >"$pid_file"; } ||
     start_failed 'set ZOO_LOG_DIR and ZOOPIDFILE to writable paths'
+  # The owner of dataDir must be able to start the server after root has.
+  if [[ $EUID == 0 && $pid_file == "$data_dir"/* ]]; then
+    chown -h --reference="$data_dir" "$pid_file" 2>/dev/null
+  fi
   # Job control gives the server its own process group, which Ctrl-C in the caller does not reach.
   # Unlike Java, Node.js does not keep ignoring SIGINT in the background.
   set -m

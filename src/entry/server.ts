@@ -164,6 +164,7 @@ async function openAuditLog(
 ): Promise<AuditLog | undefined> {
   const { audit } = config;
   if (audit === null) return undefined;
-  const file = audit.file === null ? null : await AuditFile.open(audit.file, clock, logger);
+  const file =
+    audit.file === null ? null : await AuditFile.open(audit.file, clock, logger, config.dataDir);
   return createAuditLog(file, config, { clock, logger, process: PROCESS });
 }

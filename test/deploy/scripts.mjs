@@ -1,5 +1,14 @@
 import assert from 'node:assert/strict';
-import { existsSync, readdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
+import {
+  chownSync,
+  existsSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  statSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs';
 import { buildRelease } from '../lib/builds.mjs';
 import { fourLetterWord, freePort } from '../lib/servers.mjs';
 import { containerEnv, entrypoint } from './container.mjs';
@@ -63,8 +72,11 @@ export async function zkServer() {
     stderr: /tickTime/,
   });
   assert.match(await script('print-cmd'), /quoll.cjs serve .*zk\\ server\/zoo.cfg/);
+  mkdirSync(`${root}/data`, { recursive: true });
+  if (process.getuid() === 0) chownSync(`${root}/data`, 1_234, 1_234);
   try {
     assert.equal(await script('start'), 'Starting zookeeper ... STARTED\n');
+    assert.equal(statSync(pidFile).uid, statSync(`${root}/data`).uid);
     await assert.rejects(script('start'), { code: 1, stdout: /already running as process \d+/ });
     await assert.rejects(script('restart', 'bad.cfg'), { stdout: '', stderr: /tickTime/ });
     assert.match(await script('restart'), /STOPPED\n.*STARTED\n/);

@@ -1,11 +1,12 @@
-import { appendFile } from 'node:fs/promises';
-import { resolve } from 'node:path';
+import { appendFile, open } from 'node:fs/promises';
+import { dirname, resolve, sep } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { errorOf } from '../../base/error-of.ts';
 import type { Clock } from '../clock.ts';
 import type { LineSink } from '../line-sink.ts';
 import { LogRateLimiter } from '../log-rate-limiter.ts';
 import type { Logger } from '../logger.ts';
+import { giveToOwner } from './owner.ts';
 import { pendingOutput } from './pending-output.ts';
 
 const BUFFERED_CHARACTERS_MAX = 16_777_216;
@@ -21,22 +22,31 @@ export class AuditFileError extends Error {
 export class AuditFile implements LineSink {
   private readonly path: string;
   private readonly logger: Logger;
+  private readonly isHandedOver: boolean;
   private readonly reports: LogRateLimiter;
   private lines: string[] = [];
   private characters = 0;
   private lost = 0;
   private writing: Promise<void> | null = null;
 
-  static async open(path: string, clock: Clock, logger: Logger): Promise<AuditFile> {
-    await appendFile(path, '', PRIVATE).catch((error: unknown) => {
+  /** In `dataDir`, a file that root creates goes to the directory's owner. */
+  static async open(
+    path: string,
+    clock: Clock,
+    logger: Logger,
+    dataDir?: string,
+  ): Promise<AuditFile> {
+    const isHandedOver = dataDir !== undefined && resolve(path).startsWith(resolve(dataDir) + sep);
+    await append(path, '', isHandedOver).catch((error: unknown) => {
       throw new AuditFileError(
         `cannot open the audit log: ${errorOf(error).message}; create its directory, or correct quoll.auditLogFile`,
       );
     });
-    return new AuditFile(resolve(path), clock, logger);
+    return new AuditFile(resolve(path), clock, logger, isHandedOver);
   }
 
-  private constructor(path: string, clock: Clock, logger: Logger) {
+  private constructor(path: string, clock: Clock, logger: Logger, isHandedOver: boolean) {
+    this.isHandedOver = isHandedOver;
     this.path = path;
     this.logger = logger;
     this.reports = new LogRateLimiter(clock, REPORT_EVERY_MS);
@@ -66,7 +76,7 @@ export class AuditFile implements LineSink {
       this.lines = [];
       this.characters = 0;
       pendingOutput.writes++;
-      await appendFile(this.path, `${lines.join('\n')}\n`, PRIVATE).catch((error: unknown) =>
+      await append(this.path, `${lines.join('\n')}\n`, this.isHandedOver).catch((error: unknown) =>
         this.reportLoss(lines.length, errorOf(error).message),
       );
       pendingOutput.writes--;
@@ -80,4 +90,13 @@ export class AuditFile implements LineSink {
     const fields = { path: this.path, lost: this.lost, reason };
     this.logger.error(fields, 'cannot write the audit log; records are lost');
   }
+}
+
+async function append(path: string, text: string, isHandedOver: boolean): Promise<void> {
+  if (isHandedOver && process.geteuid?.() === 0) {
+    // Only a new file: an existing name may be a link to a file of root.
+    const created = await open(path, 'ax', PRIVATE.mode).catch(() => null);
+    if (created !== null) await giveToOwner(created.fd, dirname(path)).then(() => created.close());
+  }
+  await appendFile(path, text, PRIVATE);
 }

@@ -4,6 +4,7 @@ import { type DirectoryLock, DiskError } from '../disk.ts';
 import { inspectHost, type LockHost, startTime } from './lock-host.ts';
 import { isRenewed, LockLease, waitForFencing } from './lock-lease.ts';
 import { isListening, listenIn } from './lock-socket.ts';
+import { giveEntryToOwner } from './owner.ts';
 import { processExists } from './process-exists.ts';
 
 /** `lock-<pid>-<number>-<boot>`, with `.<pid scope>` for a lease. */
@@ -73,6 +74,7 @@ async function makeClaims(
   const socket = host.hasSockets ? await listenIn(directory, name).catch(() => null) : null;
   if (socket !== null) {
     own.set(name, socket);
+    await giveEntryToOwner(`${directory}/${name}`);
     return lease;
   }
   lease ??= await makeLease();
@@ -82,6 +84,8 @@ async function makeClaims(
     () => own.set(plain, { release: () => rm(`${directory}/${plain}`, { force: true }) }),
     () => {},
   );
+  // The lease stays with root, which may lack the capability to renew another user's file.
+  await giveEntryToOwner(`${directory}/${plain}`);
   return lease;
 }
 

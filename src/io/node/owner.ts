@@ -1,5 +1,6 @@
 import { constants } from 'node:fs';
-import { dirname } from 'node:path';
+import { lchown, stat } from 'node:fs/promises';
+import { dirname, resolve as resolvePath } from 'node:path';
 import { fs } from './file-calls.ts';
 
 /**
@@ -27,4 +28,24 @@ export function giveDirectoryToOwner(path: string): Promise<void> {
       else void giveToOwner(fd, dirname(path)).then(() => fs.close(fd, () => resolve()));
     });
   });
+}
+
+/** The same for an entry that cannot be opened, such as a socket. It follows no link. */
+export async function giveEntryToOwner(path: string): Promise<void> {
+  if (process.geteuid?.() !== 0) return;
+  const parent = await stat(dirname(path)).catch(() => null);
+  if (parent?.uid) await lchown(path, parent.uid, parent.gid).catch(() => {});
+}
+
+/**
+ * Whether root is about to create `path` in another user's data directory, which has a private
+ * directory `quoll`. Elsewhere, as in a home directory, the owner must not read what root creates.
+ */
+export async function isInOthersDataDirectory(path: string): Promise<boolean> {
+  const parent = dirname(resolvePath(path));
+  if (process.geteuid?.() !== 0 || parent === path) return false;
+  const { uid = 0 } = (await stat(parent).catch(() => null)) ?? {};
+  if (uid === 0) return false;
+  const own = await stat(`${parent}/quoll`).catch(() => null);
+  return (own?.uid === uid && (own.mode & 0o007) === 0) || isInOthersDataDirectory(parent);
 }

@@ -47,6 +47,8 @@ export class TakeOverCancelWindow {
 
   /** Call before writing a new fence. */
   async open(): Promise<void> {
+    // One level at a time, so that root gives each to the owner of the data directory.
+    await this.disk.makeDirectory(pathsOf(this.dataDir).own);
     await this.disk.makeDirectory(this.directory);
     this.lock ??= await this.disk.lock(this.directory);
     await writeMarker(this.disk, this.directory, MARKER, 'No server has served.\n');
