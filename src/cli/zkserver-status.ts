@@ -1,17 +1,20 @@
 // The entry point behind `zkServer.sh status`. Liveness probes run it within a container's CPU
 // limit, so it is a bundle of its own: loading the whole command line takes longer than the probe.
+import { lostDirectoryIn } from '../admin/four-letter/lost-directory.ts';
 import { errorOf } from '../base/error-of.ts';
 import { printable } from '../base/printable.ts';
 import { effectiveSettings } from '../config/describe.ts';
+import type { LoadedConfig } from '../config/load.ts';
 import { Dialer } from '../io/node/dialer.ts';
-import { loadProcessConfig } from './configuration/load-config.ts';
+import { loadProcessConfig, loadWithoutMyid } from './configuration/load-config.ts';
 import { askWord } from './connection/ask-word.ts';
 import { JavaClientProperties, javaClientTls } from './connection/java-client.ts';
 import { loadTls } from './connection/tls.ts';
 
 /** An invalid setting elsewhere in the file must not fail the probe of a running server. */
 async function printStatus(file: string | undefined): Promise<void> {
-  const settings = effectiveSettings(loadProcessConfig(file, { flags: [], definitions: [] }));
+  const loaded = loadProcessConfig(file, { flags: [], definitions: [] });
+  const settings = [...commonPorts(file, loaded), ...effectiveSettings(loaded)];
   const textOf = (name: string): string => settings.find(({ key }) => key === name)?.value ?? '';
   const isTls = !/^\d+$/.test(textOf('clientPort'));
   const key = isTls ? 'secureClientPort' : 'clientPort';
@@ -22,9 +25,32 @@ async function printStatus(file: string | undefined): Promise<void> {
   print(`Client port found: ${port}. Client address: ${host}. Client SSL: ${isTls}.`);
   const dialer = isTls ? await tlsDialer() : new Dialer(null);
   const reply = await askWord(dialer, { host: host.replace(/^\[|\]$/g, ''), port }, 'srvr');
+  // A failed liveness probe would restart a server whose memory may hold the only copy.
+  if (lostDirectoryIn(reply).length > 0) {
+    for (const line of reply.trim().split('\n')) print(line);
+    return;
+  }
   const [mode] = /^Mode.*/m.exec(reply) ?? [];
   if (mode === undefined) throw new Error(reply.trim() || 'empty response; check the TLS options');
   print(mode);
+}
+
+/** If `myid` was deleted with the data directory: the client ports that all server lines share. */
+function commonPorts(
+  file: string | undefined,
+  loaded: LoadedConfig,
+): { key: string; value: string }[] {
+  const config =
+    file === undefined || loaded.config !== null ? null : loadWithoutMyid(file, loaded);
+  const ports = config?.ensemble?.servers.map(
+    (one) => `${one.client?.port} ${one.secureClient?.port}`,
+  );
+  if (config === null || new Set(ports).size !== 1) return [];
+  const { clientPort, clientTls } = config;
+  return [
+    { key: 'clientPort', value: clientTls?.clientPortMode === 'closed' ? '' : `${clientPort}` },
+    { key: 'secureClientPort', value: `${clientTls?.securePort?.port}` },
+  ];
 }
 
 /** ZooKeeper's properties override Quoll's connection variables. */

@@ -21,6 +21,7 @@ import { readFileAsync } from '../io/node/machine.ts';
 import { containerMounts } from '../io/node/mounts.ts';
 import { NodeNetwork } from '../io/node/network.ts';
 import {
+  absolutePath,
   DirectorySize,
   environmentEntries,
   hostName,
@@ -136,6 +137,8 @@ async function startWith(
     checksums: new NodeChecksums(),
     gunzip: nodeGunzip,
     hostName: hostName(),
+    userId: process.geteuid?.(),
+    absolutePath,
     openS3: (location) =>
       new S3Store(location, (reason) =>
         logger.warn({ reason }, 'cannot renew the AWS credentials'),

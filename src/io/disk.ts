@@ -110,6 +110,8 @@ export interface Disk {
    * directory. True if it does not exist. May create and remove a temporary file in a directory.
    */
   isWritable(path: string): Promise<boolean>;
+  /** Whether this process's user owns the directory. Absent on a disk without users. */
+  isOwnDirectory?(path: string): Promise<boolean>;
   /** ELOCKED, with a message that names the holder, while another process has it. */
   lock(directory: string): Promise<DirectoryLock>;
 }

@@ -1,3 +1,4 @@
+import { assert } from '../base/assert.ts';
 import { errorOf } from '../base/error-of.ts';
 import { Summary } from '../base/summary.ts';
 import type { Clock } from '../io/clock.ts';
@@ -36,6 +37,8 @@ export interface SnapshotStore {
  * space, including the reserve, and a peer may request one ten times a second.
  */
 const REST_MS = 30_000;
+/** The same after a missing file or directory. */
+const MISSING_REST_MS = 1_000;
 /** A smaller state always gets its last snapshot: any working disk writes it quickly. */
 const LARGE_STATE_BYTES = 33_554_432;
 /** The rest of a state's memory, such as the path index, is not written. */
@@ -50,6 +53,8 @@ export interface SnapshotterOptions extends SnapshotIntervalOptions {
   readonly clock: Clock;
   /** The disk can no longer be trusted: the process has to stop and recover. */
   readonly onFatal: (error: Error) => void;
+  /** A snapshot has found its file or directory missing. It is repeated. */
+  readonly onMissing?: () => void;
   /** A snapshot has ended, and the next is due even if no slot follows. */
   readonly onBacklog?: () => void;
   /** See `StalledDiskRunAhead.whenStored`. Absent: the state is never ahead of the log. */
@@ -76,6 +81,7 @@ export class Snapshotter {
   private readonly logger: Logger;
   private readonly clock: Clock;
   private readonly onFatal: (error: Error) => void;
+  private readonly onMissing: (() => void) | undefined;
   private readonly onBacklog: (() => void) | undefined;
   private readonly whenStored: (slot: number) => Promise<void> | null;
   private readonly beforeWrite: () => Promise<void> | null;
@@ -108,6 +114,7 @@ export class Snapshotter {
     this.interval = new SnapshotInterval(options);
     this.snapshotStateBytes = options.base.stateBytes;
     this.onFatal = options.onFatal;
+    this.onMissing = options.onMissing;
     this.onBacklog = options.onBacklog;
     this.whenStored = options.whenStored ?? (() => null);
     this.beforeWrite = options.beforeWrite ?? (() => null);
@@ -180,6 +187,21 @@ export class Snapshotter {
     await this.running;
   }
 
+  /**
+   * Passes the state to `write`, on a server that has lost its directory. Call it between two
+   * slots. No shutdown cancels this snapshot, and its failure is left to the caller.
+   */
+  async writeLast(write: (source: SnapshotSource) => Promise<void>): Promise<void> {
+    assert(this.running === null, 'a snapshot is in progress');
+    const last = this.state.beginSnapshot();
+    const written = write({ ...this.sourceOf(last), throwIfCancelled: () => {} }).finally(() => {
+      last.end();
+      this.running = null;
+    });
+    this.running = written.catch(() => {});
+    await written;
+  }
+
   private get isOptional(): boolean {
     return !this.owesRepair && this.state.bytesUsed >= LARGE_STATE_BYTES;
   }
@@ -250,6 +272,14 @@ export class Snapshotter {
         return;
       }
       this.failed++;
+      if (this.onMissing !== undefined && isDiskError(error, 'ENOENT')) {
+        this.interval.postpone(this.state.slot, this.storage.bytesSinceSnapshot);
+        this.isWanted = true;
+        this.retryAtMs = this.clock.monotonicMs() + MISSING_REST_MS;
+        this.logger.info({ slot, error }, 'snapshot postponed: its file or directory is missing');
+        this.onMissing();
+        return;
+      }
       this.isFailing = true;
       this.interval.postpone(this.state.slot, this.storage.bytesSinceSnapshot);
       if (isDiskError(error, 'ENOSPC')) {

@@ -46,6 +46,10 @@ export interface Platform {
   readonly openS3?: (location: S3Location) => ObjectStore;
   /** Absent: the archive does not record this machine. */
   readonly hostName?: string;
+  /** For commands in advice. Absent: the platform has no numeric user ids. */
+  readonly userId?: number | undefined;
+  /** For paths in advice. Absent: they stay as configured. */
+  readonly absolutePath?: (path: string) => string;
   /** Absent: Kerberos is unavailable. */
   readonly gssapi?: Gssapi;
   /** Absent: ZooKeeper's gzip snapshots cannot be read. */

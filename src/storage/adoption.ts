@@ -67,7 +67,7 @@ export async function runAdoption(
   log: LogWriter,
   adoption: Adoption,
 ): Promise<void> {
-  const { superblock, reserve } = parts;
+  const { superblock, reserve, directories } = parts;
   const { fromSlot, entries, state, decidedSlot, clearsCorruption } = adoption;
   // Clearing the corruption makes this log authoritative: a lost log that returns would be
   // outdated.
@@ -78,9 +78,10 @@ export async function runAdoption(
     await superblock.update({ state, ...health, adoption: null });
     return;
   }
-  const cut = await log.cutPlace(fromSlot);
+  const cut = await directories.run(() => log.cutPlace(fromSlot));
   const staged = superblock.nextSequence;
-  if (entries.length > 0) await stageEntries(place, reserve, staged, cut.tail.hash, adoption);
+  if (entries.length > 0)
+    await directories.run(() => stageEntries(place, reserve, staged, cut.tail.hash, adoption));
   const pending = {
     fromSlot,
     lastSlot: fromSlot + entries.length - 1,

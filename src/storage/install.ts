@@ -139,6 +139,9 @@ export class SnapshotInstall {
       this.compare(info);
       if (info.bytes !== announced.bytes)
         throw this.unexpected('the snapshot size differs from the announced size');
+      // The installation would drop the state in memory, and then find no directory to load.
+      if (!(await this.file.isAtPath()))
+        throw new DiskError('ENOENT', this.path, `${this.path} was removed during its transfer`);
       this.isVerified = true;
     } finally {
       this.isBusy = false;

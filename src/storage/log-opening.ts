@@ -217,6 +217,7 @@ export class LogOpener {
         segmentBytesFirst: options.segmentBytesFirst ?? SEGMENT_BYTES_FIRST,
         segmentBytesMax: options.segmentBytesMax ?? SEGMENT_BYTES_MAX,
         reserve,
+        directories: this.parts.directories,
         onAllocation: this.parts.onAllocation,
         onDiskSpace: options.onDiskSpace ?? (() => {}),
       },

@@ -450,7 +450,9 @@ export class LogWriter {
     this.last = place.tail;
     this.rewrites++;
     this.noteLess();
-    const opened = await openSegments(this.options, [holder, ...freed]);
+    const opened = await this.options.directories.run(() =>
+      openSegments(this.options, [holder, ...freed]),
+    );
     const [current, ...ready] = opened as [OpenSegment, ...OpenSegment[]];
     // A snapshot may sync `this.file` at any time, so it must always be open.
     const left = this.file;

@@ -10,11 +10,12 @@ import {
 import { tmpdir } from 'node:os';
 import { beforeEach, expect, it, onTestFinished } from 'vitest';
 import { skipOnWindows } from '../base/testing/platform.test-helper.ts';
+import { NodeClock } from '../io/node/clock.ts';
 import { NodeDisk } from '../io/node/disk.ts';
 import { DataDirGuardedDisk } from './guarded-disk.ts';
 import { writeJoined } from './joined.ts';
 import { writePublishedLine } from './published-line.ts';
-import { append, recover } from './storage.test-helper.ts';
+import { adopt, append, entriesBehind, recover } from './storage.test-helper.ts';
 
 const BODY = new Uint8Array(100).fill(7);
 const ACTIVE = '0000000000000000.qlog';
@@ -106,4 +107,25 @@ it('small files are written while deleted superblocks can still be restored', as
   rmSync(`${own}/log`, { recursive: true });
   await expect(writeJoined(disk, dataDir, ['zk1:2888'])).rejects.toMatchObject({ code: 'ENOENT' });
   await storage.close();
+});
+
+it('an adoption waits for a directory that was moved away', async () => {
+  const clock = new NodeClock();
+  const { storage: first, dataDir, own, open } = await opened();
+  await first.close();
+  const {
+    storage,
+    entries: [kept],
+  } = await recover(new NodeDisk(), { dataDir, clock });
+  const missed = new Promise<void>((resolve) => storage.neededFiles.watch(resolve));
+  renameSync(own, `${own}.old`);
+  const entries = entriesBehind(kept, [BODY, BODY]);
+  const adopted = adopt(storage, { fromSlot: 2, entries, state: storage.state, decidedSlot: 0 });
+  await missed;
+  renameSync(`${own}.old`, own);
+  await adopted;
+  await storage.close();
+  const next = await open();
+  expect(next.entries).toHaveLength(3);
+  await next.storage.close();
 });

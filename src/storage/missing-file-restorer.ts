@@ -1,10 +1,11 @@
 import { listIfThere } from './files.ts';
+import { LastSnapshotFile } from './last-snapshot-file.ts';
 import type { LogWriter } from './log.ts';
 import { MetadataFileCopies } from './metadata-file-copies.ts';
 import type { StorageParts } from './parts.ts';
 import { indexAfter, type Segment } from './segment.ts';
 import type { Snapshots } from './snapshots.ts';
-import { isFormatted, SUPERBLOCK_COPIES, superblockName } from './superblock.ts';
+import { SUPERBLOCK_COPIES, superblockName } from './superblock.ts';
 
 /** The ids of the directories when storage was opened (`Disk.idOf`). */
 export interface DirectoryIds {
@@ -21,7 +22,7 @@ export interface MissingFiles {
    * operator may be emptying them or putting other data there, so nothing is restored.
    */
   readonly isDetached: boolean;
-  /** False if a snapshot would have no directory, or would land among other data. */
+  /** False if snapshots have no directory. Detached storage writes only its `lastSnapshot`. */
   readonly takesSnapshots: boolean;
   /** The newest snapshot and the log after it no longer hold everything that was appended. */
   readonly isLogBroken: boolean;
@@ -36,6 +37,7 @@ export interface MissingFiles {
 export class MissingFileRestorer {
   /** Whether the last inspection found no sign that the directories are still this server's. */
   isDetached = false;
+  readonly lastSnapshot: LastSnapshotFile;
   private readonly parts: StorageParts;
   private readonly ids: DirectoryIds;
   private readonly snapshots: Snapshots;
@@ -49,16 +51,24 @@ export class MissingFileRestorer {
     this.ids = ids;
     this.snapshots = snapshots;
     this.log = log;
+    this.lastSnapshot = new LastSnapshotFile(parts, ids.own, snapshots, log);
     this.metadataCopies = new MetadataFileCopies(parts.disk, parts.paths);
+  }
+
+  /** With a listener, operations on the log wait for a lost directory instead of failing. */
+  watch(onMissing: (() => void) | null): void {
+    const isInPlace = async (): Promise<boolean> =>
+      !this.isDetached && this.areDirectoriesInPlace();
+    this.parts.directories.watch(onMissing && { isInPlace, onMissing });
   }
 
   /** While the log is being written, it may report a segment that has only been closed. */
   async inspect(): Promise<MissingFiles> {
     const { disk, paths, superblock } = this.parts;
-    if ((await disk.idOf(paths.own)) !== this.ids.own) return this.detached([paths.own], false);
+    if ((await disk.idOf(paths.own)) !== this.ids.own) return this.detached([paths.own]);
     const hasSnapshotDirectory = (await disk.idOf(paths.snapshots)) !== null;
     if (!hasSnapshotDirectory && this.snapshots.newestSlot > 0)
-      return this.detached([paths.snapshots], false);
+      return this.detached([paths.snapshots]);
 
     const superblocks = await superblock.missing();
     const { openSegments } = this.log;
@@ -68,9 +78,7 @@ export class MissingFileRestorer {
     const hasSuperblock = superblocks.length < SUPERBLOCK_COPIES;
     const isLogElsewhere = (await disk.idOf(paths.log)) !== this.ids.log;
     if (isLogElsewhere || (isActiveLost && !hasSuperblock)) {
-      const isOccupied = !hasSuperblock && (await isFormatted(disk, paths.own));
-      const lost = [...superblocks, ...(isLogElsewhere ? [paths.log] : open)];
-      return this.detached(lost, hasSnapshotDirectory && !isOccupied);
+      return this.detached([...superblocks, ...(isLogElsewhere ? [paths.log] : open)]);
     }
 
     const snapshot = await this.forgetMissingSnapshots();
@@ -132,12 +140,19 @@ export class MissingFileRestorer {
 
   close(): Promise<void> {
     this.isClosed = true;
+    this.watch(null);
     return this.restoring;
   }
 
-  private detached(paths: readonly string[], takesSnapshots: boolean): MissingFiles {
+  private detached(paths: readonly string[]): MissingFiles {
     this.isDetached = true;
-    return { paths, isDetached: true, takesSnapshots, isLogBroken: true, needsSnapshot: true };
+    return {
+      paths,
+      isDetached: true,
+      takesSnapshots: false,
+      isLogBroken: true,
+      needsSnapshot: true,
+    };
   }
 
   /** Returns the newest one's path if that is gone. An operator may delete older ones. */

@@ -1,5 +1,6 @@
 import type { DirectoryLock, Disk } from '../io/disk.ts';
 import type { StoragePaths } from './files.ts';
+import type { MissingDirectoryWaiter } from './missing-directory-waiter.ts';
 import type { SpaceReclaimer } from './reclaimer.ts';
 import type { DiskSpaceReserve } from './reserve.ts';
 import type { SuperblockStore } from './superblock-store.ts';
@@ -12,6 +13,7 @@ export interface StorageParts {
   readonly paths: StoragePaths;
   readonly locks: readonly DirectoryLock[];
   readonly reserve: DiskSpaceReserve;
+  readonly directories: MissingDirectoryWaiter;
   readonly superblock: SuperblockStore;
   /** Null if no history is kept. */
   readonly reclaimer: SpaceReclaimer | null;

@@ -4,6 +4,7 @@ import type { Clock } from '../io/clock.ts';
 import { type Disk, type DiskFile, isDiskError } from '../io/disk.ts';
 import { startTask } from '../io/scheduler.ts';
 import { writeAll, ZEROS } from './files.ts';
+import type { MissingDirectoryWaiter } from './missing-directory-waiter.ts';
 import { headerOffset, RECORD_HEADER_BYTES } from './record.ts';
 import type { DiskSpaceReserve } from './reserve.ts';
 import { createSegment, SEGMENT_HEADER_BYTES, type Segment } from './segment.ts';
@@ -24,6 +25,7 @@ export interface PreallocatorOptions {
   readonly segmentBytesFirst: number;
   readonly segmentBytesMax: number;
   readonly reserve: DiskSpaceReserve;
+  readonly directories: MissingDirectoryWaiter;
   /** Nothing has ever been logged. */
   readonly isNew: boolean;
   /** Bytes that the log has appended so far. */
@@ -148,11 +150,11 @@ export class SegmentPreallocator {
     const isBusy = this.work !== null || this.closed || this.draining;
     const isOwing = this.owesReserve && this.stopResting === null;
     if (isBusy || (this.ready.length >= READY_COUNT && !isOwing)) return;
-    this.run(this.options.reserve.spare(() => this.makeNext()));
+    this.run(() => this.options.reserve.spare(() => this.makeNext()));
   }
 
-  private run(work: Promise<void>, isRescue = false): void {
-    this.work = work.then(
+  private run(work: () => Promise<void>, isRescue = false): void {
+    this.work = this.options.directories.run(work).then(
       () => {
         this.work = null;
         // Do not resume a waiting append, which would write to a file that is being closed.
@@ -181,7 +183,7 @@ export class SegmentPreallocator {
     this.setDiskSpace(false);
     this.options.onAllocation();
     if (isRescue) this.isExhausted = true;
-    else if (this.wantedBytes > 0) this.run(this.makeInReserve(), true);
+    else if (this.wantedBytes > 0) this.run(() => this.makeInReserve(), true);
     else {
       // Let a waiting write retry: it may need less space than a segment or the reserve.
       this.isExhausted = false;
@@ -246,8 +248,9 @@ export class SegmentPreallocator {
       (file) => this.fill(file, bytes),
       options.isTagged(),
     );
-    this.nextSequence++;
     const file = await openForAppends(options.disk, segment, options.forceSync);
+    // Not earlier: an attempt that is repeated must not leave a segment that the log does not list.
+    this.nextSequence++;
     this.ready.push({ segment, file });
   }
 
@@ -296,7 +299,7 @@ export class SegmentPreallocator {
   retry(): void {
     if (this.hasDiskSpace || this.work !== null || this.closed) return;
     if (this.ready.length < READY_COUNT) this.prepare();
-    else this.run(this.options.reserve.hold());
+    else this.run(() => this.options.reserve.hold());
   }
 
   /**

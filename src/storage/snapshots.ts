@@ -204,8 +204,18 @@ export class Snapshots {
     source: SliceSource,
     beforeNaming: () => Promise<void> = async () => {},
   ): Promise<SnapshotInfo> {
+    await this.writeUnlisted(snapshotName(header.slot), header, source, beforeNaming);
+    return this.note(header.slot);
+  }
+
+  /** As `write`, for a file that is neither sent to peers nor purged. */
+  async writeUnlisted(
+    name: string,
+    header: SnapshotHeader,
+    source: SliceSource,
+    beforeNaming: () => Promise<void>,
+  ): Promise<void> {
     const { disk, directory, reserve, checksums, clusterId } = this.options;
-    const name = snapshotName(header.slot);
     try {
       await createAtomically(disk, directory, name, async (file) => {
         await reserve.write(file, [encodeSnapshotHeader(checksums, clusterId, header)], 0);
@@ -216,7 +226,6 @@ export class Snapshots {
         await verifySnapshot(file, checksums, clusterId, () => source.throwIfCancelled?.());
         await beforeNaming();
       });
-      return await this.note(header.slot);
     } finally {
       this.unfinishedBytes = 0;
     }

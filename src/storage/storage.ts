@@ -1,6 +1,12 @@
 import { assert } from '../base/assert.ts';
 import { DecodeError } from '../base/reader.ts';
-import { type DirectoryLock, type Disk, type DiskSpace, isDiskError } from '../io/disk.ts';
+import {
+  type DirectoryLock,
+  type Disk,
+  DiskError,
+  type DiskSpace,
+  isDiskError,
+} from '../io/disk.ts';
 import { LogRateLimiter } from '../io/log-rate-limiter.ts';
 import { removeStagedBut, runAdoption } from './adoption.ts';
 import type { BlockPool } from './block-pool.ts';
@@ -15,6 +21,7 @@ import type { LogHolds } from './log-holds.ts';
 import { moveLogIfNeeded } from './log-location.ts';
 import { LogOpener, resetLog } from './log-opening.ts';
 import type { LogPlace } from './log-reading.ts';
+import { MissingDirectoryWaiter } from './missing-directory-waiter.ts';
 import { type DirectoryIds, MissingFileRestorer } from './missing-file-restorer.ts';
 import type { StorageParts } from './parts.ts';
 import { removeOldSegments } from './purge.ts';
@@ -116,7 +123,8 @@ async function openLocked(
       await reserve.spend(() => moveLogIfNeeded(disk, paths, options.logger, dropHistory));
     }
     const parts = { disk, plainDisk, reclaimer, options, paths, locks, reserve, report };
-    const storage = new Storage({ ...parts, superblock: store });
+    const directories = new MissingDirectoryWaiter(options.clock, paths.own);
+    const storage = new Storage({ ...parts, directories, superblock: store });
     await storage.open();
     return storage;
   } catch (error) {
@@ -427,11 +435,12 @@ export class Storage {
   }
 
   /**
-   * Writes a snapshot, then purges old snapshots and segments. ENOSPC changes nothing and can be
-   * retried; any other error is fatal.
+   * Writes a snapshot, then purges old snapshots and segments. It can be retried after ENOSPC and
+   * ENOENT; any other error is fatal.
    */
   async writeSnapshot(header: SnapshotHeader, source: SliceSource): Promise<SnapshotInfo> {
     const begunAt = this.log.bytesAppended;
+    await this.parts.directories.requireInPlace();
     const info = await this.snapshots
       .write(header, source, () => this.log.sync())
       .catch(async (error: unknown) => {

@@ -44,7 +44,9 @@ export async function passes(check, limitMs = 45_000) {
 
 /** The first command in quotes that matches, exactly as it was printed. */
 export function printed(text, pattern) {
-  const commands = [...text.matchAll(/(["`])((?:quoll|mv)\s[^"`]+)\1/g)].map((match) => match[2]);
+  const commands = [...text.matchAll(/(["`])((?:quoll|mv|install|echo)\s[^"`]+)\1/g)].map(
+    (match) => match[2],
+  );
   const found = commands.find((command) => pattern.test(command));
   assert.ok(found, `no command matches ${pattern} in:\n${text}`);
   return found;

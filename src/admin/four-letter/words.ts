@@ -12,6 +12,7 @@ import { connectionLines, resetConnections } from './connections.ts';
 import { dumpText } from './dump.ts';
 import { healthText } from './health.ts';
 import { KEEPER_ANSWERS } from './keeper.ts';
+import { lostDirectoryLine } from './lost-directory.ts';
 import { membersText } from './members.ts';
 import { monitorText } from './monitor.ts';
 import { readOnlyText, resetServer, serverText, statusText } from './status.ts';
@@ -83,9 +84,10 @@ export function createFourLetterWords(status: ServerStatus): FourLetterWords {
       return `${word} is not executed because ${NEEDS_READ_ACCESS}.\n`;
     }
     // Health checks use these two words. The others stay available for finding the cause.
-    const { servesReads, clients } = status.service();
+    const { servesReads, clients, reasons } = status.service();
     const isUnready = (word === 'srvr' || word === 'stat') && clients === 'existing-only';
     const isServing = connection !== null && servesReads && !isUnready;
+    if (word === 'srvr' && !isServing) return `${NOT_SERVING}\n${lostDirectoryLine(reasons)}`;
     const text = isServing ? ANSWERS[word]?.(status, connection) : undefined;
     return text ?? always[word]?.(status, traceMask) ?? NOT_SERVING + (word === 'hash' ? '' : '\n');
   };

@@ -1,3 +1,4 @@
+import { STOP_NOTHING } from '../../server/service/lost-directory-advice.ts';
 import { REASONS } from '../../server/service/reasons.ts';
 import {
   BLOCKED_DISK,
@@ -19,6 +20,17 @@ const NO_WRITES = finding('no-writes', 'too few servers have a disk that accepts
 
 /** Why the ensemble accepts no writes, with the advice for the cause. Null if it does. */
 export function outageOf(
+  poll: EnsemblePoll,
+  reachability: MemberReachability,
+  recovery: string | null,
+): HealthFinding | null {
+  const outage = findOutage(poll, reachability, recovery);
+  // The usual advice starts or restarts servers.
+  const isInMemory = poll.members.some((one) => hasAny(one, ['data-directory-lost']));
+  return outage && isInMemory ? { ...outage, advice: `${STOP_NOTHING} ${SEE_BELOW}` } : outage;
+}
+
+function findOutage(
   poll: EnsemblePoll,
   reachability: MemberReachability,
   recovery: string | null,

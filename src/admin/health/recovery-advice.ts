@@ -63,6 +63,8 @@ function chooseAmong(copies: readonly string[]): string {
 export function recoveryAdvice(poll: EnsemblePoll): string | null {
   const { members, quorum } = poll;
   if (members.some(isActive) || lateRollbackAdvice(poll) !== null) return null;
+  // Such a server can still save writes that a recovery would lose.
+  if (members.some((member) => hasAny(member, ['data-directory-lost']))) return null;
   const isQuorum = (isCounted: (member?: PolledMember) => boolean): boolean => {
     if (quorum === null) return false;
     const ids = quorum.voters.map(({ id }) => id);

@@ -1,6 +1,10 @@
 import { existsSync, statSync } from 'node:fs';
 import type { FileHandle } from 'node:fs/promises';
 import { dirname } from 'node:path';
+import { lostDirectoryIn, lostDirectoryLine } from '../../admin/four-letter/lost-directory.ts';
+import { addressText } from '../../base/format.ts';
+import { printable } from '../../base/printable.ts';
+import { parseConnectString } from '../../client/connect-string.ts';
 import { ZooKeeperError } from '../../client/errors.ts';
 import { copySnapshot } from '../../datadir/backup.ts';
 import type { OnProgress } from '../../datadir/progress.ts';
@@ -20,6 +24,7 @@ import { readSnapshotInfo } from '../../storage/snapshot-file.ts';
 import { verifySnapshot } from '../../storage/snapshot-reader.ts';
 import type { SnapshotInfo } from '../../storage/types.ts';
 import { type AdminHost, type AdminTarget, resolveTarget } from '../connection/admin-target.ts';
+import { askWord } from '../connection/ask-word.ts';
 import { ConnectError, connectOnce } from '../connection/connect-once.ts';
 import { ExitCode, InvocationError } from '../exit-code.ts';
 import { withProgress } from '../progress.ts';
@@ -28,6 +33,7 @@ import { bytesText, printFailure, printJson, type Terminal } from '../terminal.t
 import { openRemoteSnapshot } from './remote-snapshot.ts';
 
 const MIB = 1_048_576;
+const ASK_TIMEOUT_MS = 2_000;
 
 export interface BackupArguments extends AdminTarget {
   /** `-` is standard output. */
@@ -88,13 +94,21 @@ export async function runBackup(
       )
     )
       throw error;
-    printFailure(
-      terminal,
-      `backup of ${server} failed: ${error instanceof ZooKeeperError ? advice(error) : error.message}`,
-      error,
-    );
+    const cause = error instanceof ZooKeeperError ? advice(error) : error.message;
+    const lost = error instanceof OutputError ? [] : await lostDirectories(server, host);
+    printFailure(terminal, [`backup of ${server} failed: ${cause}`, ...lost].join('\n'), error);
     return ExitCode.unexpected;
   }
+}
+
+/** A server without its data directory opens no session, but can save its data in another way. */
+async function lostDirectories(servers: string, { network }: BackupHost): Promise<string[]> {
+  const lines = parseConnectString(servers).hosts.map(async (server) => {
+    const srvr = await askWord(network, server, 'srvr', ASK_TIMEOUT_MS).catch(() => '');
+    const line = lostDirectoryLine(lostDirectoryIn(srvr)).trimEnd();
+    return line === '' ? [] : printable(`${addressText(server)}: ${line}`);
+  });
+  return (await Promise.all(lines)).flat();
 }
 
 function checkOutput({ file, force, json }: BackupArguments, { stdout }: BackupHost): void {

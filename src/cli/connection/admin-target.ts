@@ -1,4 +1,5 @@
 import { type LocalAccess, localAccessPath, parseLocalAccess } from '../../runtime/local-access.ts';
+import { adviceIfDeleted } from '../../server/service/lost-directory-advice.ts';
 import { InvocationError } from '../exit-code.ts';
 import type { ConnectionSettings } from './load.ts';
 import { addressesOf } from './server-address.ts';
@@ -47,8 +48,10 @@ function readLocalAccess(dataDir: string, host: AdminHost): LocalAccess {
     text = host.readFile(path);
   } catch (error) {
     const reason = error instanceof Error ? error.message : String(error);
+    const isMissing = (error as NodeJS.ErrnoException).code === 'ENOENT';
+    const advice = isMissing ? `. ${adviceIfDeleted('quoll status --server HOST:PORT')}` : '';
     throw new NoLocalAccessError(
-      `cannot read ${path}: ${reason}. The file exists only while the server runs, and only the server's user can read it`,
+      `cannot read ${path}: ${reason}. The file exists only while the server runs, and only the server's user can read it${advice}`,
     );
   }
   const access = parseLocalAccess(text);

@@ -2,9 +2,11 @@ import { existsSync } from 'node:fs';
 import { isIP } from 'node:net';
 import type { Command } from 'commander';
 import { addressText } from '../../base/format.ts';
+import { shellWord } from '../../base/shell-word.ts';
 import type { LoadedConfig } from '../../config/load.ts';
 import type { ServerConfig } from '../../config/server-config.ts';
 import type { Peer } from '../../io/network.ts';
+import { adviceIfDeleted } from '../../server/service/lost-directory-advice.ts';
 import { identityOf } from '../configuration/fingerprint.ts';
 import { loadWithoutMyid } from '../configuration/load-config.ts';
 import { isSameFile, refuseAmbiguousPaths } from '../configuration/relative-paths.ts';
@@ -38,13 +40,39 @@ export async function setConnectionDefaults(
 ): Promise<Overrides> {
   const server = namedServers(command);
   const config = loaded.config ?? (server === undefined ? null : loadWithoutMyid(file, loaded));
-  if (config === null) throw invalidFile(file, loaded);
+  if (config === null) return setListedServers(command, file, loaded);
   const usesTls = await setTlsDefaults(command, config, server);
   const { dataDir } = command.opts<Arguments>();
   if (server !== undefined) return { server, dataDir };
   if (dataDir === undefined) await setOwnServer(command, file, { ...loaded, config }, usesTls);
   else if (!isSameFile(dataDir, config.dataDir))
     return { server: localAccessOf(dataDir)?.server, dataDir };
+  return {};
+}
+
+/** A deleted data directory takes `myid` with it, and `status` must then still reach the servers. */
+async function setListedServers(
+  command: Command,
+  file: string,
+  loaded: LoadedConfig,
+): Promise<Overrides> {
+  const error = invalidFile(file, loaded);
+  const config = loadWithoutMyid(file, loaded);
+  if (config === null || existsSync(`${config.dataDir}/myid`)) throw error;
+  if (command.name() !== 'status') {
+    const advice = adviceIfDeleted(`quoll status --config ${shellWord(file)}`);
+    throw new InvocationError(`${error.message}. ${advice}`);
+  }
+  const usesTls = await setTlsDefaults(command, config, undefined);
+  const { port } = ownAddress(config, usesTls);
+  const lines = config.ensemble?.servers ?? [];
+  const peers = lines.flatMap((line) => clientAddresses(line, usesTls, port).slice(0, 1));
+  const [first] = peers;
+  if (first === undefined) throw error;
+  // Again, so that no certificate is expected to have this machine's name.
+  command.setOptionValue('tlsDefaults', undefined);
+  await setTlsDefaults(command, config, addressText(first));
+  setDefault(command, 'server', peers.map(addressText).join());
   return {};
 }
 

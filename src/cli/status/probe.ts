@@ -1,4 +1,5 @@
 import type { HealthReport } from '../../admin/four-letter/health.ts';
+import { lostDirectoryIn } from '../../admin/four-letter/lost-directory.ts';
 import type { ProbeResult } from '../../admin/health/facts.ts';
 import { errorOf } from '../../base/error-of.ts';
 import { parseBoundedJson } from '../../base/json-size.ts';
@@ -41,7 +42,11 @@ export async function probe(host: StatusHost, peer: Peer): Promise<ProbeResult> 
   // Apache ZooKeeper logs a warning for each word that it does not know.
   const isApache = base.version?.includes('quoll') === false;
   const health = isApache ? null : await askHealth(host, peer);
-  if (health === null) return { ...base, ...(await askStandardWords(host, peer, base.mode)) };
+  if (health === null) {
+    const conditions = lostDirectoryIn(srvr);
+    const lost = conditions.length > 0 && { service: serviceState({ ...HEALTHY, conditions }) };
+    return { ...base, ...(await askStandardWords(host, peer, base.mode)), ...lost };
+  }
   const { version, usedBytes, ensemble, serverId, mode = base.mode } = health;
   const id = mode === 'standalone' && ensemble === null ? undefined : serverId;
   const { membership, followers, votesWith, hasMismatch = false } = ensemble ?? {};

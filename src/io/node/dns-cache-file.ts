@@ -1,4 +1,4 @@
-import { type FileHandle, open } from 'node:fs/promises';
+import { type FileHandle, open, stat } from 'node:fs/promises';
 import { isIP } from 'node:net';
 import { hostname, networkInterfaces } from 'node:os';
 import { dirname, resolve } from 'node:path';
@@ -30,7 +30,8 @@ export class DnsCacheFile implements ResolverListener {
   private readonly path: string;
   private readonly resolver: Resolver;
   private readonly logger: Logger;
-  private isWritable = false;
+  /** Identifies the directory that the server has locked. Null until then. */
+  private lockedId: Promise<string | null> | null = null;
   private isDirty = false;
   private saving: Promise<void> = Promise.resolve();
   private saved = '[]';
@@ -60,7 +61,7 @@ export class DnsCacheFile implements ResolverListener {
 
   /** Call once the server holds the lock on its directory. */
   startSaving(): Promise<void> {
-    this.isWritable = true;
+    this.lockedId = this.directoryId();
     this.onChange();
     return this.saving;
   }
@@ -83,7 +84,7 @@ export class DnsCacheFile implements ResolverListener {
   }
 
   onChange(): void {
-    if (!this.isWritable || this.isDirty) return;
+    if (this.lockedId === null || this.isDirty) return;
     this.isDirty = true;
     this.saving = this.saving
       .then(() => this.save())
@@ -114,7 +115,10 @@ export class DnsCacheFile implements ResolverListener {
       const from = await routesTo(one.addresses);
       if (from !== null) entries.push({ ...one, from });
     }
+    const lockedId = await this.lockedId;
     if (JSON.stringify(entries) === this.saved) return;
+    // A directory that replaces a lost one must stay empty to take the server's last snapshot.
+    if ((await this.directoryId()) !== lockedId) return;
     const fill = async (file: FileHandle, path: string): Promise<void> => {
       await giveToOwner(file.fd, dirname(path));
       const place = await this.placeOf(file);
@@ -122,6 +126,11 @@ export class DnsCacheFile implements ResolverListener {
     };
     await replaceFile(this.path, fill, { mode: 0o600, isLocked: true });
     this.saved = JSON.stringify(entries);
+  }
+
+  private async directoryId(): Promise<string | null> {
+    const stats = await stat(dirname(this.path)).catch(() => null);
+    return stats && `${stats.dev}:${stats.ino}`;
   }
 
   private async placeOf(file: FileHandle): Promise<string> {

@@ -1,7 +1,7 @@
 import { readdirSync, readFileSync, statSync } from 'node:fs';
 import { readdir, stat, statfs } from 'node:fs/promises';
 import { homedir, hostname, release, tmpdir, type, userInfo } from 'node:os';
-import { dirname } from 'node:path';
+import { dirname, resolve } from 'node:path';
 import { getHeapStatistics } from 'node:v8';
 import type { ProcessMemory } from '../../base/memory-budget.ts';
 import { memoryBytes } from './machine.ts';
@@ -41,6 +41,10 @@ export function processMemory(): ProcessMemory {
   const limit = getHeapStatistics().heap_size_limit;
   const young = youngGenerationMiB() * 1_048_576;
   return { heapBytes: Math.max(limit - young, limit / 4), totalBytes: memoryBytes() };
+}
+
+export function absolutePath(path: string): string {
+  return resolve(path);
 }
 
 export function hostName(): string {

@@ -1,12 +1,15 @@
 import {
   copyFileSync,
+  mkdirSync,
   mkdtempSync,
+  readdirSync,
   readFileSync,
   renameSync,
   rmSync,
   writeFileSync,
 } from 'node:fs';
 import { tmpdir } from 'node:os';
+import { dirname } from 'node:path';
 import { beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { silentLogger } from '../logger.ts';
 import { DnsCacheFile } from './dns-cache-file.ts';
@@ -129,4 +132,14 @@ describe('after a restart during an outage', () => {
     const { dial, log } = await start('EAI_AGAIN', moved);
     expect([await dial(), log[0]]).toEqual(['EAI_AGAIN', 'ignoring the saved DNS answers']);
   });
+});
+
+it('saves nothing into a directory that has replaced the locked one', async () => {
+  const { dial, path, stop } = await start('127.0.0.1');
+  const directory = dirname(path);
+  renameSync(directory, newPath());
+  mkdirSync(directory);
+  await dial();
+  await stop();
+  expect(readdirSync(directory)).toEqual([]);
 });

@@ -150,11 +150,13 @@ export const DISKS: Entries = {
   },
   'data-directory-lost': {
     steps: [
-      'Do not restart the server before you have tried the steps for deleted files in the manual.',
+      'If a quorum still serves, replace the member. Otherwise copy the files away, stop all servers, restore the highest zxid into empty directories, and write `myid` again.',
     ],
     causes: "The server's files are no longer at their paths.",
     logs: [
       'data directory was removed, emptied or unmounted: acknowledging no writes until it is back',
+      'saved the data in memory as a last snapshot',
+      'cannot save the data in memory as a last snapshot',
     ],
     see: [DELETED],
   },

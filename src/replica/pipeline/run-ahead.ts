@@ -90,6 +90,11 @@ export class StalledDiskRunAhead {
   /** A write has failed, so the log will not advance any more. */
   fail(error: Error): void {
     this.failure = error;
+    this.rejectWaiters(error);
+  }
+
+  /** Ends the waits of `whenStored`. */
+  rejectWaiters(error: Error): void {
     for (const { reject } of this.waiters.splice(0)) reject(error);
   }
 

@@ -1,5 +1,5 @@
 import { errorOf } from '../../base/error-of.ts';
-import type { Clock } from '../../io/clock.ts';
+import { type Clock, sleep } from '../../io/clock.ts';
 import { DiskError } from '../../io/disk.ts';
 import type { Logger } from '../../io/logger.ts';
 import { type PeriodicTask, schedulerOf } from '../../io/scheduler.ts';
@@ -8,6 +8,7 @@ import type { Snapshotter } from '../../replica/snapshotter.ts';
 import type { Condition } from '../../server/service/state.ts';
 import type { MissingFiles } from '../../storage/missing-file-restorer.ts';
 import type { Storage } from '../../storage/storage.ts';
+import type { LastSnapshotSaver } from './last-snapshot-saver.ts';
 
 /** A check takes about thirty file system calls. */
 const CHECK_MS = 5_000;
@@ -27,6 +28,7 @@ export interface DeletedFileMonitorOptions {
   readonly storage: Storage;
   readonly replica: Replica;
   readonly snapshotter: Snapshotter;
+  readonly lastSnapshot: LastSnapshotSaver;
   /** Starts a requested snapshot, unless a slot is being applied. */
   readonly startSnapshot: () => void;
   readonly onFatal: (error: Error) => void;
@@ -45,6 +47,8 @@ export class DeletedFileMonitor {
   private hasRequested = false;
   private hasFailed = false;
   private isWritable = true;
+  /** Writes are held, but one that began earlier is still in flight. */
+  private isPausing = false;
   private checking: Promise<void> = Promise.resolve();
   private isChecking = false;
   private task: PeriodicTask | null = null;
@@ -65,13 +69,14 @@ export class DeletedFileMonitor {
   get conditions(): Condition[] {
     const conditions: Condition[] = this.isWritable ? [] : [{ code: 'data-directory-unwritable' }];
     if (this.missing === null) return conditions;
-    if (this.isDetached) return [{ code: 'data-directory-lost' }];
+    if (this.isDetached) return [this.options.lastSnapshot.condition];
     const code = this.options.replica.writes.isHeld ? 'log-missing' : 'files-missing';
     return [...conditions, { code }];
   }
 
   start(): void {
     this.task = schedulerOf(this.options.clock).start('dataFiles', () => this.startCheck());
+    this.options.storage.neededFiles.watch(() => this.startCheck());
     this.startCheck();
   }
 
@@ -79,33 +84,45 @@ export class DeletedFileMonitor {
   stop(): Promise<void> {
     this.isStopped = true;
     this.task?.stop();
+    this.options.storage.neededFiles.watch(null);
     return this.checking;
   }
 
   /** The last check of a shutdown. The final snapshot completes its repair. */
   async finish(): Promise<void> {
-    await this.stop();
+    this.isStopped = true;
+    await this.checking;
     await this.check(true);
+    // Not earlier, because a write that waits for its directory now fails.
+    await this.stop();
   }
 
-  private startCheck(): void {
+  /** Call it when an operation has found a file or directory missing. */
+  startCheck(): void {
     if (this.isStopped || this.isChecking) return;
     this.isChecking = true;
     this.checking = this.check(false).then(() => {
       this.isChecking = false;
-      const isRepairing = this.missing !== null && !this.isDetached && !this.hasFailed;
+      const isRepairing =
+        (this.missing !== null || this.options.replica.writes.isHeld) &&
+        !this.isDetached &&
+        !this.hasFailed;
       this.task?.sleep(isRepairing ? REPAIR_STEP_MS : CHECK_MS);
     });
   }
 
   private async check(isLast: boolean): Promise<void> {
-    const { logger, onFatal } = this.options;
+    const { logger, onFatal, lastSnapshot } = this.options;
     try {
       // First, because the inspection fails in a directory that this process may not enter.
       await this.checkWritable();
       const found = await this.inspect();
-      if (this.isStopped && !isLast) return;
-      if (this.isIntact(found)) this.end();
+      if (found?.isDetached) await lastSnapshot.inspect();
+      if (found === null || (this.isStopped && !isLast)) return;
+      if (found.isDetached) {
+        // Not at the first check, when an `rm -r` may still be running.
+        if (!this.note(found) || isLast) await lastSnapshot.save(isLast);
+      } else if (this.isIntact(found)) await this.end();
       else if (!this.note(found) || isLast) await this.repair(found);
       this.hasFailed = false;
     } catch (error) {
@@ -126,13 +143,24 @@ export class DeletedFileMonitor {
     else logger.error({ files: files.slice(0, FILES_LOGGED_MAX) }, UNWRITABLE);
   }
 
-  /** Only an inspection between two writes is certain. */
-  private async inspect(): Promise<MissingFiles> {
-    const { storage, replica } = this.options;
+  /**
+   * Only an inspection between two writes shows for certain which segments are lost, so the result
+   * is null until the write in flight has ended. That write may be waiting for a lost directory.
+   */
+  private async inspect(): Promise<MissingFiles | null> {
+    const { clock, storage, replica } = this.options;
+    if (!replica.writes.isHeld) {
+      const found = await storage.neededFiles.inspect();
+      if (!found.isLogBroken) return found;
+      this.isPausing = true;
+      const paused = replica.writes.hold().then(() => {
+        this.isPausing = false;
+      });
+      await Promise.race([paused, sleep(clock, REPAIR_STEP_MS)]);
+    }
+    const { isPausing } = this;
     const found = await storage.neededFiles.inspect();
-    if (!found.isLogBroken || replica.writes.isHeld) return found;
-    await replica.writes.hold();
-    return storage.neededFiles.inspect();
+    return isPausing && found.isLogBroken && !found.isDetached ? null : found;
   }
 
   private isIntact({ paths, isLogBroken }: MissingFiles): boolean {
@@ -153,7 +181,9 @@ export class DeletedFileMonitor {
     if (!isNew) return false;
     this.hasRequested = false;
     const files = found.paths.slice(0, FILES_LOGGED_MAX);
-    this.options.logger.error({ files }, found.isDetached ? DETACHED : MISSING);
+    const { logger, lastSnapshot } = this.options;
+    if (found.isDetached) logger.error({ files, advice: lastSnapshot.condition.advice }, DETACHED);
+    else logger.error({ files }, MISSING);
     return true;
   }
 
@@ -166,25 +196,25 @@ export class DeletedFileMonitor {
     }
     if (this.isStopped) return;
     if (snapshotter.owesRepair) startSnapshot();
-    if (replica.writes.isHeld && !found.isDetached) await replica.runAhead.storeForWaiters();
+    if (replica.writes.isHeld) await replica.runAhead.storeForWaiters();
   }
 
-  /** In a detached directory, one snapshot saves the data for `quoll restore`. */
   private wantsSnapshot(found: MissingFiles): boolean {
     const { storage, replica, snapshotter } = this.options;
     const { slot } = replica.state;
-    if (slot === 0 || (found.isDetached && !found.takesSnapshots)) return false;
+    if (slot === 0) return false;
     if (!this.hasRequested) return this.missing?.needsSnapshot === true;
     // A lost segment may have entries that were not applied when the last snapshot began.
     const isBehind = found.needsSnapshot && slot > storage.snapshots.newestSlot;
-    return isBehind && !found.isDetached && !snapshotter.owesRepair;
+    return isBehind && !snapshotter.owesRepair;
   }
 
-  private end(): void {
-    const { logger, replica } = this.options;
+  private async end(): Promise<void> {
+    const { logger, replica, storage } = this.options;
     if (this.missing !== null) logger.info({}, 'the files needed for a restart are complete again');
     this.missing = null;
     this.hasRequested = false;
     if (replica.writes.isHeld) replica.writes.release();
+    await storage.neededFiles.lastSnapshot.discard();
   }
 }

@@ -3,6 +3,7 @@ import type { ProcessStatus } from '../../admin/process-status.ts';
 import { SequenceOverflowMonitor } from '../../admin/sequence-overflow-monitor.ts';
 import type { Archiver } from '../../archive/upload/archiver.ts';
 import { sleep } from '../../io/clock.ts';
+import { isDiskError } from '../../io/disk.ts';
 import { startTask } from '../../io/scheduler.ts';
 import { type Entry, EntryKind } from '../../paxos/entry.ts';
 import type { Expiring } from '../../replica/leadership.ts';
@@ -18,6 +19,7 @@ import { createContext, loadOf } from '../context.ts';
 import { ChangeFileBudget } from '../disk/change-file-budget.ts';
 import { CorruptionRepair } from '../disk/corruption.ts';
 import { DeletedFileMonitor } from '../disk/deleted-file-monitor.ts';
+import { LastSnapshotSaver } from '../disk/last-snapshot-saver.ts';
 import { requestOptionalSnapshot } from '../disk/optional-snapshot.ts';
 import { DiskFaultPolicy } from '../disk/policy.ts';
 import { startSnapshotRetry } from '../disk/snapshot-retry.ts';
@@ -104,6 +106,7 @@ export class ReplicaInstance {
     this.snapshotter = new Snapshotter({
       ...snapshots,
       serverId: role.isReplicated ? role.serverId : undefined,
+      onMissing: () => this.files.startCheck(),
       onBacklog: () => this.snapshotIfDue(),
       whenStored: (slot) => this.replica.runAhead.whenStored(slot),
       beforeWrite: () => this.historyBudget.discard().then(() => this.member?.beforeSnapshot()),
@@ -192,13 +195,23 @@ export class ReplicaInstance {
   }
 
   private createFileWatch(): DeletedFileMonitor {
-    const { io, storage } = this.options;
+    const { config, io, storage, role } = this.options;
+    const { replica, snapshotter } = this;
     return new DeletedFileMonitor({
       clock: io.clock,
       logger: io.logger,
       storage,
-      replica: this.replica,
-      snapshotter: this.snapshotter,
+      replica,
+      snapshotter,
+      lastSnapshot: new LastSnapshotSaver({
+        io,
+        dataDir: config.dataDir,
+        serverId: role.isReplicated ? role.serverId : null,
+        file: storage.neededFiles.lastSnapshot,
+        replica,
+        snapshotter,
+        appliedHash: () => this.lastHash,
+      }),
       // Also during a shutdown, whose requests may be waiting for the repair.
       startSnapshot: () => this.offerSnapshot(),
       onFatal: (error) => this.fail(error),
@@ -235,7 +248,8 @@ export class ReplicaInstance {
         if (!this.options.hasDiskSpace()) void this.historyBudget.discard();
         this.snapshotIfDue();
       },
-      onFailure: (error) => this.fail(error),
+      onFailure: (error) =>
+        isDiskError(error, 'ENOENT') ? this.files.startCheck() : this.fail(error),
     });
     // A standalone server leads as soon as its first fsync completes.
     while (!role.isReplicated && !this.ended && !this.isInSync)
@@ -353,6 +367,7 @@ export class ReplicaInstance {
     const stopArchiver = (): void => this.archiver?.stop();
     const archived = isShutdown ? this.archiver?.flush().finally(stopArchiver) : stopArchiver();
     if (isWritten) await this.writeLastSnapshot();
+    else if (isShutdown && this.files.isDetached) await this.files.finish();
     else void this.files.stop();
 
     if (isShutdown) await io.clientNetwork?.whenSent?.();

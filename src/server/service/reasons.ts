@@ -1,4 +1,5 @@
 import { type LimitReasonCode, limitReasons } from './limits.ts';
+import { adviceToSave } from './lost-directory-advice.ts';
 
 /** What happens to a server's clients, from the mildest to the most severe. */
 export const CLIENT_HANDLING = [
@@ -586,7 +587,7 @@ export const REASONS: Readonly<Record<ReasonCode, ReasonRow>> = {
     ...NOT_SERVING,
     clients: 'existing-only',
     message: 'its data directory was removed, emptied or unmounted while it was running',
-    advice: `Mount the directory or move it back. If its files are lost, replace a member as after a lost disk, and restore a standalone server from its newest snapshot, its archive or a backup, whichever "quoll restore SOURCE --dry-run" shows to be the newest. ${STOP_CLEANER}`,
+    advice: adviceToSave('run the command that "quoll status" and its log print'),
   },
   'corrupt-data': {
     ...NOTE,

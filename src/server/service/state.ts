@@ -17,11 +17,16 @@ export type ServerPhase =
   | 'stopping'
   | 'stopped';
 
-/** A reason that holds now. Anyone may read it in `hlth`, so it names no znode, client or file. */
+/**
+ * A reason that holds now. Anyone may read it in `hlth`, so it names no znode, client or file. Only
+ * `data-directory-lost` names paths, because the token that would authorize a caller is lost too.
+ */
 export interface Condition {
   readonly code: ReasonCode;
   /** Values for the constant message, such as `93 % used`. */
   readonly detail?: string;
+  /** Replaces the constant advice. */
+  readonly advice?: string;
   /** The servers to look at. */
   readonly servers?: readonly number[];
 }
@@ -229,7 +234,7 @@ function rank(code: ReasonCode): number {
 
 function reasonOf(condition: Condition): Reason {
   const { severity, finding = condition.code, message, advice } = REASONS[condition.code];
-  return { ...condition, severity, finding, message, advice };
+  return { ...condition, severity, finding, message, advice: condition.advice ?? advice };
 }
 
 /** The message with its values. */

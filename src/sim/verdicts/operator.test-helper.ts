@@ -120,7 +120,7 @@ const ADVICE: Phrases = [
   [/repair the disks/, everywhere('disk-speed')],
   [/repair the disks/, everywhere('permissions')],
   [/Correct their owner and mode/, there('permissions')],
-  [/Mount the directory/, there('unmounted')],
+  [/only unmounted or moved, put it back/, there('unmounted')],
   [CORRECT_LINES, everywhere('server-lines')],
   [/quoll recover/, recover],
   [/quoll resolve --keep/, resolve],

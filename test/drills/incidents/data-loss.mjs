@@ -1,6 +1,8 @@
 // Incidents in which the remedy, or a tempting wrong one, can lose acknowledged writes.
+
 import assert from 'node:assert/strict';
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { eventually } from '../../lib/waiting.mjs';
 import { CONFIG, DATA } from '../machine.mjs';
 import { passes, printed } from '../site.mjs';
 
@@ -26,6 +28,18 @@ async function expectRefusal(machine, command, pattern) {
   assert.equal(code, 1, text);
   assert.match(text, pattern);
   return text;
+}
+
+/** Writes values that soon need a new log segment, until a write fails. */
+function writeUntilFailure(site, machine) {
+  const write = async (zk) => {
+    for (;;) {
+      const path = `/write-${++site.writes}-`;
+      await zk.create(path, Buffer.alloc(20_000), { timeoutMs: 10_000 });
+      site.acknowledged.push(path);
+    }
+  };
+  return site.withClient(machine, write).catch(() => {});
 }
 
 export const drills = {
@@ -68,6 +82,54 @@ export const drills = {
     const [, id] = /History +(\w+)/.exec(await first.run(printed(steps, /archive list/)));
     await site.each((one) => one.stop());
     await site.each((one) => one.run(printed(steps, /restore --history/).replace('ID', id)));
+    site.start();
+  },
+
+  async 'directories-deleted'(site) {
+    const [first] = await site.form();
+    const writing = site.each((one) => writeUntilFailure(site, one));
+    await eventually('the servers are busy', () => site.acknowledged.length > 20);
+    // As in the purge of a package, the user goes too. A new file can make `rm` fail.
+    const purge = `until rm -rf ${DATA}; do :; done; sed -i /^quoll/d /etc/passwd /etc/group`;
+    await site.each((one) => one.run(purge));
+    await site.expectAlert('QuollNeedsAttention');
+    const backup = await first.attempt(`quoll backup /mnt/backup/b.qsnap --config ${CONFIG}`);
+    const statusCommand = printed(backup.text, /status/);
+    const adviceOfAll = (pattern) =>
+      passes(async () => {
+        const { text } = await first.attempt(statusCommand);
+        assert.match(text, /^error: .*\n {2}Do not stop or restart any server/m);
+        assert.doesNotMatch(text, /quoll\s+recover/);
+        return site.machines.map(({ id }) => {
+          const [own] =
+            new RegExp(`server ${id} .*${pattern}.*\n.*`).exec(text) ?? assert.fail(text);
+          return own;
+        });
+      });
+    const unsaved = await adviceOfAll('not saved yet');
+    await site.each(async (one, index) => {
+      const command = printed(unsaved[index], /^install/);
+      assert.match(one.log, /Do not stop or restart any server/);
+      const tls = 'QUOLL_TLS_CA=/etc/quoll/ca.pem QUOLL_TLS_CERT=/etc/quoll/server.pem';
+      // A liveness probe must pass.
+      await one.run(`${tls} QUOLL_TLS_SERVER_NAME=${one.name} quoll zkserver-status ${CONFIG}`);
+      await one.run(command);
+    });
+    await writing;
+    const saved = await adviceOfAll('is saved in');
+    const copies = await site.each(async (one, index) => {
+      const [, zxid, file] = /zxid (\w+) is saved in (\S+)\)/.exec(saved[index]);
+      assert.ok(one.log.includes(file));
+      await one.run(`cp ${file} /mnt/backup/${one.name}`);
+      return { zxid: Number(zxid), file: `/mnt/backup/${one.name}` };
+    });
+    const [newest] = copies.sort((a, b) => b.zxid - a.zxid);
+    await site.each((one) => one.stop());
+    await site.each(async (one, index) => {
+      await one.run(`mv ${DATA}/quoll /var/lib/old`);
+      await one.run(printed(saved[index], /restore FILE/).replace('FILE', newest.file));
+      await one.run(printed(saved[index], /^echo/));
+    });
     site.start();
   },
 
