@@ -74,8 +74,9 @@ function preservingSteps(directories: readonly string[], { dataDir }: Directorie
   const copyOf = (directory: string): string => (directory === dataDir ? 'NEW/data' : 'NEW/log');
   const commands = [
     'docker stop CONTAINER',
-    'mkdir NEW',
-    ...directories.map((one) => `docker cp CONTAINER:${shellWord(one)} ${copyOf(one)}`),
+    // Podman copies a volume correctly only into a directory that exists.
+    `mkdir NEW ${directories.map(copyOf).join(' ')}`,
+    ...directories.map((one) => `docker cp CONTAINER:${shellWord(one)}/. ${copyOf(one)}`),
     'sudo chown -R UID NEW',
   ];
   const mounts = directories.map((one) => `${copyOf(one)} at ${one}`).join(' and ');
