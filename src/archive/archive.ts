@@ -17,6 +17,8 @@ import { objectCount } from './span.ts';
 import { SILENCE_MS } from './tuning.ts';
 import { isUnused } from './unused.ts';
 
+const CHOOSE_ADVICE = 'Compare them with "quoll archive list", and use --history';
+
 /** What an archive held when it was listed. */
 export class Archive {
   readonly objects: ArchiveObjects;
@@ -149,17 +151,13 @@ export class Archive {
         'the archive is empty',
         'Check the URL and the endpoint',
       );
-    const ids = (found.length > 0 ? found : this.histories).map((history) => history.id).join(', ');
+    if (found.length > 0) throw new SeveralHistoriesError(this.name, found);
+    const ids = idsOf(this.histories);
     const what =
-      found.length > 0
-        ? `the archive has several histories: ${ids}`
-        : id === undefined
-          ? `the archive has only removed histories: ${ids}`
-          : `the archive has no history ${id}, only ${ids}`;
-    const advice = 'Compare them with "quoll archive list", and use --history';
-    // With several histories, there is data that an empty server must not replace.
-    if (found.length > 0) throw unusable(this.name, what, advice);
-    throw new WrongSourceError(this.name, what, advice);
+      id === undefined
+        ? `the archive has only removed histories: ${ids}`
+        : `the archive has no history ${id}, only ${ids}`;
+    throw new WrongSourceError(this.name, what, CHOOSE_ADVICE);
   }
 
   /** The `from` of `restore`, for the state at `until` or at the end of the history. */
@@ -186,6 +184,21 @@ export class Archive {
     const what = [`history ${id} has no complete snapshot`, ...losses].join('; ');
     throw unusable(this.name, what, 'If its ensemble is running, wait for the upload');
   }
+}
+
+/** Unlike with a `WrongSourceError`, there is data that an empty server must not replace. */
+export class SeveralHistoriesError extends StorageError {
+  readonly histories: readonly ArchivedHistory[];
+
+  constructor(name: string, histories: readonly ArchivedHistory[]) {
+    const what = `the archive has several histories: ${idsOf(histories)}`;
+    super('foreign', name, -1, -1, what, CHOOSE_ADVICE);
+    this.histories = histories;
+  }
+}
+
+function idsOf(histories: readonly ArchivedHistory[]): string {
+  return histories.map(({ id }) => id).join(', ');
 }
 
 function clusterIdsIn(names: readonly string[]): string[] {

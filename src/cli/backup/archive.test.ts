@@ -250,7 +250,15 @@ it('asks which history to take if there are several', async () => {
   await write(settings(`${root}/other-archive`), `${root}/other`, ['/other']);
   cpSync(`${root}/other-archive`, archive, { recursive: true });
   const [first, second] = JSON.parse((await quoll('archive', 'list', archive, '--json')).out);
-  expect((await quoll('restore', archive, '--dry-run')).err).toContain(`${first.id}, ${second.id}`);
+  const refusal = await quoll('restore', archive, '--dry-run');
+  expect(refusal.code).toBe(3);
+  expect(refusal.err).toContain(`${first.id}, ${second.id}`);
+  const choices = [...refusal.err.matchAll(/(zxid \w+).*"quoll restore .* (--dry-run .*)"/g)];
+  expect(choices.map(([, , flags]) => flags)).toEqual(
+    [first, second].map(({ id }) => `--dry-run --history ${id}`),
+  );
+  for (const [, zxid, flags] of choices)
+    expect((await quoll('restore', archive, ...flags.split(' '))).out).toContain(`${zxid},`);
   expect((await quoll('log', archive, '--history', second.id)).out).toContain('/other');
   expect((await quoll('log', archive, '--history', 'x')).err).toContain('has no history x');
   const removal = ['archive', 'remove', archive, '--history', first.id];

@@ -5,6 +5,7 @@ import { propertyLine } from '../../base/properties.ts';
 import { zxidText } from '../../datadir/zookeeper/format.ts';
 import { incompleteText } from '../../protocol/exact.ts';
 import { addArchiveOptions } from '../backup/archive-source.ts';
+import { withHistoryCommands } from '../backup/history-choice.ts';
 import { restoreFrom, type SourceArguments } from '../backup/restore-source.ts';
 import type { CommandContext } from '../command.ts';
 import { parseLogPosition, parseZxid, pointText } from '../data-files/log-position.ts';
@@ -58,7 +59,9 @@ export function registerRestore(program: Command, { terminal }: CommandContext):
     const rerun = typed.text(fixed ? { until: fixed } : {});
     const restored = await reportingUnfinished({ into, rerun }, terminal, () =>
       restoreFrom(source, into, options, terminal),
-    );
+    ).catch((error: unknown) => {
+      throw withHistoryCommands(error, typed);
+    });
     const { zxid, timeMs, state, expiredSessions, warnings } = restored;
     for (const warning of warnings) printWarning(terminal, warning);
     for (const guard of state.guards) printWarning(terminal, printable(incompleteText(guard)));
