@@ -1,6 +1,7 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { expect, onTestFinished, test } from 'vitest';
+import { SimDisk } from '../io/memory/disk.ts';
 import { NodeDisk } from '../io/node/disk.ts';
 import { DirectoryStore } from './directory-store.ts';
 
@@ -40,4 +41,16 @@ test('lists a directory that needs several scans in order, in short pages', asyn
     expect(names.join()).toBe(names.map(() => nameOf(next++)).join());
   }
   expect(next).toBe(count);
+});
+
+test('closing aborts the upload in flight', async () => {
+  const disk = new SimDisk();
+  await disk.makeDirectory('/archive/v1');
+  const store = new DirectoryStore(disk, '/archive');
+  disk.fault = (operation) => {
+    if (operation === 'sync') store.close();
+    return null;
+  };
+  await expect(store.put('v1/object', new Uint8Array(1))).rejects.toThrow('closed');
+  expect(disk.paths()).toEqual([]);
 });

@@ -1,7 +1,7 @@
 import { errorOf } from '../base/error-of.ts';
 import { type Disk, type DiskFile, isDiskError } from '../io/disk.ts';
 import { type NamePage, type ObjectStore, ObjectStoreError } from '../io/object-store.ts';
-import { createAtomically, removeIfThere, withFile, writeAll } from '../storage/files.ts';
+import { removeIfThere, replaceFile, withFile, writeAll } from '../storage/files.ts';
 import { LowestNamesSelector } from './lowest-names.ts';
 
 /** On a volume that the server uses too, the archive leaves this much free, or a quarter of it. */
@@ -37,10 +37,15 @@ export class DirectoryStore implements ObjectStore {
     const directory = names.join('/');
     return this.call('write', key, async () => {
       await this.requireSpace(bytes.length);
-      const create = (): Promise<void> =>
-        createAtomically(this.disk, [this.name, ...names].join('/'), name, (file) =>
-          writeAll(file, [bytes], 0),
-        );
+      const create = async (): Promise<void> => {
+        await replaceFile(this.disk, `${this.name}/${key}`, async (file) => {
+          await writeAll(file, [bytes], 0);
+          await file.sync();
+          // Its writer has stopped, and could no longer link it to a peer's gap.
+          if (this.isClosed) throw new Error('the store is closed');
+        });
+        await this.disk.syncDirectory([this.name, ...names].join('/'));
+      };
       if ((await this.unlessMissing(create)) === null) {
         if (await this.hasLostDirectory(names.slice(0, 2).join('/')))
           throw new Error('a directory of the archive has disappeared; check that it is mounted');

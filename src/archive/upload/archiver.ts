@@ -3,7 +3,7 @@ import { errorOf } from '../../base/error-of.ts';
 import { sleep } from '../../io/clock.ts';
 import { LogRateLimiter } from '../../io/log-rate-limiter.ts';
 import { type PeriodicTask, schedulerOf } from '../../io/scheduler.ts';
-import { GENESIS, pointOf } from '../names.ts';
+import { GENESIS, parseIndexName, pointOf } from '../names.ts';
 import type {
   ArchiverRole,
   CheckpointState,
@@ -12,6 +12,7 @@ import type {
   StoreState,
   UploadPace,
 } from './archiver-states.ts';
+import { GapLinker } from './gap-linker.ts';
 import { LogUpload } from './log-upload.ts';
 import { LivenessMarkWriter } from './marks.ts';
 import { MissingArchiveDetector } from './missing-archive.ts';
@@ -40,6 +41,14 @@ const BEHIND_MS = 30_000;
 const OVERDUE_PERIODS = 6;
 const FLUSH_MS = 2_000;
 const FLUSH_POLL_MS = 10;
+/** `GAP_GRACE_MS` during a flush. It counts from a peer's last upload, not from the shutdown. */
+const FLUSH_GAP_GRACE_MS = 1_000;
+/** A flush that lasts looks this often for a gap. Peers no longer announce their uploads then. */
+const FLUSH_LINK_MS = 200;
+/** A stopping peer has noticed a gap after this long, or has stored its last object. */
+const GAP_NOTICED_MS = 500;
+/** The consecutive requests for a gap and a small snapshot. */
+const REQUESTS_PER_GAP = 3;
 
 export interface ArchiveStatus {
   /** The age of the oldest applied write that this server does not know to be restorable. */
@@ -84,6 +93,7 @@ export class Archiver implements ArchiveStatus {
   private readonly writer: ObjectWriter;
   private readonly tipTracker: ArchiveTipTracker;
   private readonly logUpload: LogUpload;
+  private readonly gapLinker: GapLinker;
   private readonly taskScheduler: UploadTaskScheduler;
   private readonly resumePoint: ResumePointFile;
   private readonly missingDetector: MissingArchiveDetector;
@@ -101,7 +111,13 @@ export class Archiver implements ArchiveStatus {
   private failuresInRow = 0;
   private lastError: string | null = null;
   private rivalProgress = '';
+  /** A peer has continued after a gap since the last listing began. */
+  private isOvertakenByGap = false;
+  private listingTookMs = 0;
   // All times are monotonic.
+  /** The last gap that this server has begun. A peer may still have uploaded into it. */
+  private ownGap: { readonly fromSlot: number; readonly atMs: number } | null = null;
+  private flushEndsAtMs = Number.POSITIVE_INFINITY;
   private checkpointAtMs = 0;
   private logUploadedAtMs = Number.NEGATIVE_INFINITY;
   private retryAtMs = 0;
@@ -128,6 +144,16 @@ export class Archiver implements ArchiveStatus {
     );
     this.markWriter = new LivenessMarkWriter(options, this.progress, this.writer, report);
     this.logUpload = new LogUpload(options, this.progress, this.writer);
+    this.gapLinker = new GapLinker({
+      progress: this.progress,
+      writer: this.writer,
+      tipTracker: this.tipTracker,
+      logUpload: this.logUpload,
+      onOvertaken: () => {
+        this.isOvertakenByGap = true;
+      },
+      onFailure: report,
+    });
     this.taskScheduler = new UploadTaskScheduler(
       options,
       this.progress,
@@ -239,6 +265,9 @@ export class Archiver implements ArchiveStatus {
   /** A peer has uploaded the object with this name. */
   onAnnounced(name: string): void {
     this.tipTracker.onAnnounced(name);
+    if (!this.isUploader || parseIndexName(this.writer.cluster, name)?.kind !== 'gap') return;
+    this.isOvertakenByGap = true;
+    this.linkAcrossGaps();
   }
 
   /** Gives up a missing archive, and begins a new one with a snapshot. Returns its URL. */
@@ -258,12 +287,20 @@ export class Archiver implements ArchiveStatus {
   async flush(): Promise<void> {
     const { clock } = this.options;
     const deadlineMs = this.nowMs + FLUSH_MS;
+    let linkAtMs = this.nowMs + FLUSH_LINK_MS;
+    this.flushEndsAtMs = deadlineMs;
     this.pace = 'flush';
     while (this.isRunning && this.failuresInRow === 0 && this.nowMs < deadlineMs) {
+      // Stopping aborts the upload in flight, which would begin another history.
+      if (this.tipTracker.isInsideGap) break;
       this.tick();
       const isRestorable =
         this.progress.pendingSinceMs === null && this.taskScheduler.unprotectedSinceMs === null;
-      if (isRestorable && !this.missingDetector.isSaving) return;
+      if (isRestorable && !this.missingDetector.isSaving) return this.finishLinks();
+      if (this.nowMs >= linkAtMs) {
+        linkAtMs = this.nowMs + FLUSH_LINK_MS;
+        this.linkAcrossGaps();
+      }
       await sleep(clock, FLUSH_POLL_MS);
     }
     const message = 'stopping before the last writes are archived';
@@ -285,6 +322,33 @@ export class Archiver implements ArchiveStatus {
 
   private get nowMs(): number {
     return this.options.clock.monotonicMs();
+  }
+
+  /** Maintenance has linked the ends in an older gap. */
+  private get recentGapSlot(): number | null {
+    const { ownGap, options } = this;
+    const isRecent = ownGap !== null && this.nowMs - ownGap.atMs < 2 * options.tuning.maintenanceMs;
+    return isRecent ? ownGap.fromSlot : null;
+  }
+
+  private linkAcrossGaps(): void {
+    const fromSlot = this.recentGapSlot ?? this.progress.tip?.slot;
+    if (fromSlot === undefined || this.options.source.preferred() === null) return;
+    this.gapLinker.start(fromSlot);
+  }
+
+  /** The writer of a gap looks once more, for a last object of a peer that has stopped. */
+  private async finishLinks(): Promise<void> {
+    if (this.recentGapSlot === null || this.options.source.preferred() === null) return;
+    const noticedAtMs = (this.ownGap?.atMs ?? 0) + GAP_NOTICED_MS;
+    const isBusy = (): boolean => this.gapLinker.running !== null || this.nowMs < noticedAtMs;
+    const settled = async (): Promise<void> => {
+      while (isBusy() && this.nowMs < this.flushEndsAtMs)
+        await sleep(this.options.clock, FLUSH_POLL_MS);
+    };
+    await settled();
+    this.linkAcrossGaps();
+    await settled();
   }
 
   private takeCheckpoint(): void {
@@ -359,7 +423,8 @@ export class Archiver implements ArchiveStatus {
   private get graceMs(): number {
     const { source, tuning } = this.options;
     const preferred = source.preferred();
-    if (preferred === null || this.pace === 'flush') return 0;
+    if (preferred === null) return 0;
+    if (this.pace === 'flush') return this.canContinue ? 0 : FLUSH_GAP_GRACE_MS;
     // A slow store is no reason for all servers to upload at once.
     const { tookMs, endedMs } = this.writer.last;
     const slowMs = this.nowMs - endedMs < tuning.maintenanceMs ? 2 * tookMs : 0;
@@ -412,10 +477,16 @@ export class Archiver implements ArchiveStatus {
   private async checkRivals(): Promise<void> {
     const { listing } = this;
     const { source, tuning } = this.options;
-    const mayHaveRival = this.tipTracker.hasHeard || source.hasSilentPeer();
+    // A peer that stops does not announce its gap.
+    const hasBacklog = this.lagMs > this.options.intervalMs + GAP_GRACE_MS;
+    const mayHaveRival =
+      this.tipTracker.hasHeard ||
+      source.hasSilentPeer() ||
+      (hasBacklog && source.preferred() !== null);
     const periodMs = Math.min(tuning.maintenanceMs, mayHaveRival ? RIVAL_CHECK_MS : Infinity);
     const isDue =
       listing.kind !== 'current' ||
+      this.isOvertakenByGap ||
       (this.uploads > listing.uploads && this.listingAgeMs >= periodMs);
     if (!isDue) return;
     const { rival, hasObjects, isOvertaken, hasManyMarks } = await this.look();
@@ -428,7 +499,10 @@ export class Archiver implements ArchiveStatus {
 
   private async look(): ReturnType<ArchiveTipTracker['look']> {
     this.outdateListing();
+    this.isOvertakenByGap = false;
+    const startedMs = this.nowMs;
     const news = await this.tipTracker.look();
+    this.listingTookMs = this.nowMs - startedMs;
     this.listing = { kind: 'current', atMs: this.nowMs, uploads: this.uploads };
     return news;
   }
@@ -448,6 +522,7 @@ export class Archiver implements ArchiveStatus {
   /** At most one log object, so that a long backlog does not keep the other checks waiting. */
   private async upload(): Promise<void> {
     const { progress, options } = this;
+    if (this.pace === 'flush' && this.tipTracker.isInsideGap) return;
     if (progress.tip === null && this.canContinue) progress.advance(GENESIS);
     const waitMs = this.pace === 'flush' || this.markWriter.last === null ? 0 : options.intervalMs;
     const isDue = this.nowMs >= (progress.pendingSinceMs ?? Number.POSITIVE_INFINITY) + waitMs;
@@ -463,6 +538,8 @@ export class Archiver implements ArchiveStatus {
     if (result === 'uploaded') {
       this.logUploadedAtMs = this.nowMs;
       this.noteStoreWorks();
+      // A directory serves one request at a time, so the next object would delay the links.
+      await this.gapLinker.running;
       // Backlogs continue at once.
       options.clock.afterTurn(() => this.isRunning && this.tick());
     }
@@ -487,6 +564,9 @@ export class Archiver implements ArchiveStatus {
     if (tip === null || source.preferred() === null) return false;
     await this.look();
     if (this.progress.tip?.slot !== tip.slot) return true;
+    // A gap that a shutdown leaves without its snapshot and its links would only hinder a restore.
+    const gapMs = GAP_NOTICED_MS + REQUESTS_PER_GAP * this.listingTookMs;
+    if (this.nowMs + gapMs > this.flushEndsAtMs) return true;
     // If all servers trim their logs too soon, waiting for them only makes each gap longer.
     const hasDeferred = this.nowMs - this.deferredAtMs < tuning.maintenanceMs;
     if (hasDeferred && !(await this.isLagging())) return false;
@@ -510,6 +590,7 @@ export class Archiver implements ArchiveStatus {
       return;
     }
     const start = pointOf(snapshot);
+    this.ownGap = { fromSlot: tip?.slot ?? 0, atMs: this.nowMs };
     if (tip !== null && tip.slot > 0) {
       await this.writer.putIndex({ kind: 'gap', from: tip, to: start });
       const slots = { fromSlot: tip.slot + 1, toSlot: start.slot };

@@ -18,6 +18,8 @@ export type LogResult =
 
 /** Copies entries from the local log to the archive, one object at a time. */
 export class LogUpload {
+  /** The end of the last object that was sent. The store may not have it yet. */
+  lastOffered: LogPoint | null = null;
   private readonly options: UploadOptions;
   private readonly progress: UploadProgress;
   private readonly writer: ObjectWriter;
@@ -51,6 +53,7 @@ export class LogUpload {
     const { zxid = 0, timeMs = 0 } = checkpoint ?? {};
     const to = pointOf(end);
     const content = encodeLog({ previous, digest, entries });
+    this.lastOffered = to;
     await this.writer.putIndex({ kind: 'log', from: tip, to, zxid, timeMs }, content);
     this.last = { slot: end.slot, hash: end.hash.slice() };
     progress.advance(to);

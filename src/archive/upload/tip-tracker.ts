@@ -22,6 +22,8 @@ import type { ObjectWriter } from './writer.ts';
 const ANNOUNCED_MAX = 64;
 /** One page of a listing. */
 const PAGE_NAMES = 1_000;
+/** A gap that stays ahead of this replica for longer is probably a clone's. */
+const RECENT_GAP_MS = 30_000;
 
 export interface TipUpdate {
   /** The newest object of this history that another server has uploaded since the last look. */
@@ -34,7 +36,7 @@ export interface TipUpdate {
   readonly hasManyMarks: boolean;
 }
 
-interface Listed {
+export interface Listed {
   readonly listed: readonly IndexEntry[];
   /** The first object that ends after this replica's last slot. */
   readonly ahead: IndexObject | null;
@@ -58,6 +60,8 @@ export class ArchiveTipTracker {
   private fromSlot: number | null = null;
   /** The end of the last announced object that was followed. */
   private followedSlot = 0;
+  /** The last object that a listing has found directly after this replica's last slot. */
+  private ahead: IndexObject | null = null;
   /** The object of another run that ended at the tip in the last look. */
   private predecessor: IndexObject | null = null;
 
@@ -71,6 +75,15 @@ export class ArchiveTipTracker {
     this.progress = progress;
     this.writer = writer;
     this.missingDetector = missingDetector;
+  }
+
+  /** A peer has just skipped to a slot that this replica lacks, and so cannot link to. */
+  get isInsideGap(): boolean {
+    const { ahead, progress, options } = this;
+    if (ahead?.kind !== 'gap' || options.source.preferred() === null) return false;
+    const slot = progress.newest?.slot ?? 0;
+    const isRecent = Math.abs(options.clock.wallMs() - ahead.writtenMs) < RECENT_GAP_MS;
+    return isRecent && ahead.from.slot <= slot && slot < ahead.to.slot;
   }
 
   onAnnounced(name: string): void {
@@ -187,14 +200,17 @@ export class ArchiveTipTracker {
     return this.list(oldestSlot, appliedSlot);
   }
 
-  private async list(fromSlot: number, toSlot: number): Promise<Listed> {
+  async list(fromSlot: number, toSlot: number): Promise<Listed> {
     const summary = new IndexSummary(ARCHIVE_TUNING.windowNames);
     for await (const object of listIndex(
       this.options.objects.store,
       this.writer.cluster,
       fromSlot,
     )) {
-      if (object.to.slot > toSlot) return { listed: summary.finish(), ahead: object };
+      if (object.to.slot > toSlot) {
+        this.ahead = object;
+        return { listed: summary.finish(), ahead: object };
+      }
       summary.add(object);
     }
     return { listed: summary.finish(), ahead: null };

@@ -29,6 +29,8 @@ type Verb = 'put' | 'get' | 'remove' | 'list';
 export class Bucket {
   readonly objects: Map<string, Uint8Array> = new Map();
   fault: StoreFault | null = null;
+  /** The extra time that the content of a log object takes to send. Closing aborts that. */
+  logSeconds = 0;
   /** Short pages make every reader follow them. S3's have 1,000 names. */
   pageNames = 20;
   /** For so long after its upload, an object can be neither deleted nor overwritten. */
@@ -75,7 +77,11 @@ export class Bucket {
             (isFlaky && prng.chance(0.5))
           )
             return void process.schedule(delayUs, fail);
-          world.schedule(delayUs / 2, () => {
+          const sendUs = verb === 'put' && key.endsWith('.log') ? this.logSeconds * 1_000_000 : 0;
+          let isSent = sendUs === 0;
+          if (!isSent) process.schedule(sendUs, () => (isSent = !isClosed));
+          world.schedule(sendUs + delayUs / 2, () => {
+            if (!isSent) return void process.schedule(0, fail);
             const ageUs = world.nowUs - (this.storedUs.get(key) ?? Number.NEGATIVE_INFINITY);
             if (verb === 'get' ? this.forbidsReads : ageUs < this.lockSeconds * 1_000_000) {
               const error = new ObjectStoreError(`cannot ${verb} ${key}: forbidden`, true);

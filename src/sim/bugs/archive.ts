@@ -18,6 +18,13 @@ export const ARCHIVE_BUGS: readonly PlantedBug[] = [
   },
   {
     ...common,
+    name: 'an upload in flight is not linked to the gap of a stopping peer',
+    breaks: 'one ensemble writes one history',
+    edits: [edit('archive/upload/log-upload.ts', 'this.lastOffered = to;', '')],
+    scenario: 'archive-stop',
+  },
+  {
+    ...common,
     name: 'retention removes what a clone shares',
     breaks: "no ensemble ages out another's data",
     edits: [edit('archive/upload/cleanup-plan.ts', '!shared.has(one) && isObsolete', 'isObsolete')],

@@ -27,6 +27,7 @@ export type Scenario =
   | 'sick-leader'
   | 'all-sick'
   | 'verdicts'
+  | 'archive-stop'
   | 'archive';
 
 /** A bug that another system had, or that a careless change could introduce. */

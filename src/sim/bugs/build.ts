@@ -1,5 +1,6 @@
 import { errorOf } from '../../base/error-of.ts';
 import { runArchive } from '../archive/scenario.test-helper.ts';
+import { runStopAll } from '../archive/stop-all.test-helper.ts';
 import { drawOptions, type Options } from '../options.ts';
 import { runBadSector } from '../scenarios/bad-sector.test-helper.ts';
 import { runChanges } from '../scenarios/changes.test-helper.ts';
@@ -32,6 +33,7 @@ const SCENARIOS: Readonly<
   'sick-leader': runSickLeader,
   'all-sick': runAllSick,
   archive: runArchive,
+  'archive-stop': runStopAll,
   succession: runSuccession,
   'stale-name': runStaleName,
   'port-mapping': runPortMapping,

@@ -1,0 +1,29 @@
+import { expect, test } from 'vitest';
+import { lagging, runStopAll } from '../archive/stop-all.test-helper.ts';
+
+test.each([1, 2, 3, 4, 5, 6, 7, 8])(
+  'a stop of all voters leaves a lagging archive with one history (seed %i)',
+  (seed) => runStopAll(seed),
+);
+
+test('a trimmed voter that stops leaves no gap beside a working uploader', async () => {
+  const { site, ensemble, trimmed } = await lagging(1, 0.3);
+  trimmed.shutDown();
+  await site.wait(4);
+  site.bucket.logSeconds = 0;
+  await site.wait(10);
+  expect([...site.bucket.objects.keys()].filter((key) => key.endsWith('.gap'))).toEqual([]);
+  expect(await ensemble.ranges()).toEqual([{ from: 0, to: ensemble.lastSlot }]);
+});
+
+test('a dead uploader neither blocks the gap nor prolongs the stop', async () => {
+  const { site, ensemble, trimmed } = await lagging(1, 0.3);
+  await site.wait(0.2);
+  for (const server of ensemble.servers) if (server !== trimmed) server.kill();
+  site.bucket.logSeconds = 0;
+  trimmed.shutDown();
+  await site.wait(2);
+  expect(trimmed.process === null).toBe(true);
+  expect((await site.read()).histories).toHaveLength(1);
+  expect(await ensemble.archivedSlot()).toBe(ensemble.lastSlot);
+});
