@@ -31,6 +31,8 @@ export class Bucket {
   fault: StoreFault | null = null;
   /** The extra time that the content of a log object takes to send. Closing aborts that. */
   logSeconds = 0;
+  /** That time passes in the store instead, so the object appears even if its writer is gone. */
+  commitsLate = false;
   /** Short pages make every reader follow them. S3's have 1,000 names. */
   pageNames = 20;
   /** For so long after its upload, an object can be neither deleted nor overwritten. */
@@ -78,7 +80,7 @@ export class Bucket {
           )
             return void process.schedule(delayUs, fail);
           const sendUs = verb === 'put' && key.endsWith('.log') ? this.logSeconds * 1_000_000 : 0;
-          let isSent = sendUs === 0;
+          let isSent = sendUs === 0 || this.commitsLate;
           if (!isSent) process.schedule(sendUs, () => (isSent = !isClosed));
           world.schedule(sendUs + delayUs / 2, () => {
             if (!isSent) return void process.schedule(0, fail);

@@ -13,13 +13,18 @@ export interface LaggingArchive {
 }
 
 /** Three voters whose store takes `logSeconds` for each log object, after a burst of writes. */
-export async function lagging(seed: number, logSeconds: number): Promise<LaggingArchive> {
+export async function lagging(
+  seed: number,
+  logSeconds: number,
+  commitsLate = false,
+): Promise<LaggingArchive> {
   const site = new ArchiveTestbed(seed);
   const lines = (id: number): string[] => [ARCHIVE_URL, ...(id === 3 ? SHORT_LOG : [])];
   const ensemble = await new Ensemble(site, 's', 3, lines).start();
   ensemble.write();
   await site.wait(5);
   site.bucket.logSeconds = logSeconds;
+  site.bucket.commitsLate = commitsLate;
   ensemble.write(10, 2_000);
   await site.wait(3 + site.world.prng.between(0, 1_000) / 1_000);
   ensemble.stopWriting();
@@ -36,7 +41,21 @@ export async function runStopAll(seed: number): Promise<void> {
   if (seed % 3 === 0) ensemble.write(10, 2_000);
   for (const server of ensemble.servers)
     site.world.schedule(site.world.prng.between(0, 500_000), () => server.shutDown());
-  await site.wait(8);
+  await requireOneHistory(site);
+}
+
+/** The uploader's last object appears in the store only after all voters have stopped. */
+export async function runLateUpload(seed: number): Promise<void> {
+  const { site, ensemble, trimmed } = await lagging(seed, 10, true);
+  await site.wait(0.2);
+  trimmed.shutDown();
+  await site.until(() => trimmed.process === null);
+  for (const server of ensemble.servers) if (server !== trimmed) server.shutDown();
+  await requireOneHistory(site);
+}
+
+async function requireOneHistory(site: ArchiveTestbed): Promise<void> {
+  await site.wait(15);
   const { histories } = await site.read();
   strictEqual(histories.length, 1, 'the archive has split');
   strictEqual(histories[0]?.losses.length, 0, 'the archive reports a lost object');

@@ -21,6 +21,13 @@ export const ARCHIVE_BUGS: readonly PlantedBug[] = [
     name: 'an upload in flight is not linked to the gap of a stopping peer',
     breaks: 'one ensemble writes one history',
     edits: [edit('archive/upload/log-upload.ts', 'this.lastOffered = to;', '')],
+    scenario: 'late-upload',
+  },
+  {
+    ...common,
+    name: 'stopping voters do not link their uploads to a gap',
+    breaks: 'one ensemble writes one history',
+    edits: [edit('archive/upload/archiver.ts', 'this.gapLinker.start(fromSlot);', '')],
     scenario: 'archive-stop',
   },
   {

@@ -28,6 +28,7 @@ export type Scenario =
   | 'all-sick'
   | 'verdicts'
   | 'archive-stop'
+  | 'late-upload'
   | 'archive';
 
 /** A bug that another system had, or that a careless change could introduce. */

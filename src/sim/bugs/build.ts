@@ -1,6 +1,6 @@
 import { errorOf } from '../../base/error-of.ts';
 import { runArchive } from '../archive/scenario.test-helper.ts';
-import { runStopAll } from '../archive/stop-all.test-helper.ts';
+import { runLateUpload, runStopAll } from '../archive/stop-all.test-helper.ts';
 import { drawOptions, type Options } from '../options.ts';
 import { runBadSector } from '../scenarios/bad-sector.test-helper.ts';
 import { runChanges } from '../scenarios/changes.test-helper.ts';
@@ -34,6 +34,7 @@ const SCENARIOS: Readonly<
   'all-sick': runAllSick,
   archive: runArchive,
   'archive-stop': runStopAll,
+  'late-upload': runLateUpload,
   succession: runSuccession,
   'stale-name': runStaleName,
   'port-mapping': runPortMapping,

@@ -1,10 +1,12 @@
 import { expect, test } from 'vitest';
-import { lagging, runStopAll } from '../archive/stop-all.test-helper.ts';
+import { lagging, runLateUpload, runStopAll } from '../archive/stop-all.test-helper.ts';
 
 test.each([1, 2, 3, 4, 5, 6, 7, 8])(
   'a stop of all voters leaves a lagging archive with one history (seed %i)',
   (seed) => runStopAll(seed),
 );
+
+test('an object that is stored after the stop has been linked in advance', () => runLateUpload(1));
 
 test('a trimmed voter that stops leaves no gap beside a working uploader', async () => {
   const { site, ensemble, trimmed } = await lagging(1, 0.3);

@@ -1,4 +1,4 @@
-import { deepStrictEqual, strictEqual } from 'node:assert';
+import { strictEqual } from 'node:assert';
 import type { ProcessStatus } from '../../admin/process-status.ts';
 import { Err } from '../../protocol/constants.ts';
 import type { Segment } from '../../storage/segment.ts';
@@ -79,7 +79,7 @@ export class BadSectorRun {
     server.powerOff();
     server.start();
     await bench.wait(3);
-    deepStrictEqual(bench.cluster.failures, []);
+    strictEqual(bench.cluster.failures.map(({ error }) => error).join('; '), '');
     strictEqual(this.storage.report.damage, null);
     strictEqual(this.storage.report.tornBytes, 0);
     const reader = bench.connect(server);
