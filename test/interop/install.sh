@@ -7,6 +7,7 @@ export DEBIAN_FRONTEND=noninteractive
 missing=''
 for package in \
   chromium firefox-esr \
+  e2fsprogs \
   fish \
   gcc \
   iproute2 \
