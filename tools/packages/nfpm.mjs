@@ -38,13 +38,15 @@ export function writeWithNfpm(target, format, { folder, project, runtime, versio
   const config = {
     name: 'quoll',
     version,
+    // A rebuild with a newer Node.js must count as an upgrade.
+    release: `1.node${runtime.version}`,
     arch: runtime.arch === 'x64' ? 'amd64' : runtime.arch,
     description: `ZooKeeper-compatible coordination service\nIncludes Node.js ${runtime.version}.`,
     maintainer: 'The Quoll project',
     license: 'Apache-2.0',
     section: 'database',
     depends: FORMATS[format].depends(runtime),
-    contents: contentsOf(folder, FORMATS[format]),
+    contents: contentsOf(folder, project, FORMATS[format]),
     scripts: Object.fromEntries(['postinstall', 'preremove', 'postremove'].map(script)),
     deb: { compression: isQuick ? 'none' : 'gzip' },
     rpm: { compression: isQuick ? 'gzip:1' : 'gzip', buildhost: 'localhost' },
@@ -53,10 +55,11 @@ export function writeWithNfpm(target, format, { folder, project, runtime, versio
   run(scratch, 'nfpm', 'package', '--packager', format, '--target', target);
 }
 
-function contentsOf(folder, { zshFolder, licence }) {
+function contentsOf(folder, project, { zshFolder, licence }) {
   const from = basename(folder);
   const file = (src, dst) => ({ src, dst, file_info: { mode: 0o644 } });
   const completion = (shell, dst) => file(`${from}/completions/${COMPLETIONS[shell]}`, dst);
+  const needrestart = join(project, 'tools/packages/files/needrestart.conf');
   const entries = readdirSync(folder, { withFileTypes: true }).filter((e) => e.name !== 'conf');
   return [
     { type: 'dir', dst: HOME },
@@ -70,6 +73,7 @@ function contentsOf(folder, { zshFolder, licence }) {
     { type: 'symlink', src: '../lib/quoll/bin/quoll', dst: '/usr/bin/quoll' },
     file(`${from}/conf/zoo_sample.cfg`, `${HOME}/zoo_sample.cfg`),
     file('unit', '/usr/lib/systemd/system/quoll.service'),
+    { ...file(needrestart, '/etc/needrestart/conf.d/quoll.conf'), type: 'config|noreplace' },
     { type: 'dir', dst: dirname(licence) },
     file(`${from}/LICENSE`, licence),
     completion('bash', '/usr/share/bash-completion/completions/quoll'),
