@@ -22,6 +22,7 @@ import { ConnectionShedder } from './operator/shedding.ts';
 import { transferCommand } from './operator/transfer-leadership.ts';
 import { reloadFailures } from './reload-failures.ts';
 import type { RoleRunner } from './role-runner.ts';
+import { checkPackagedDirectories } from './seed/packaged-directories.ts';
 import { startRole } from './startup/act.ts';
 import { RESTARTING, type StartOver, type StartOverRequest } from './startup/start-over.ts';
 import { warnOfTemporaryVolumes } from './startup/volumes.ts';
@@ -130,6 +131,8 @@ export class ServerProcess implements RunningServer {
       const volumeNotes = warnOfTemporaryVolumes(this.io, this.config);
       this.status.report(() => volumeNotes);
       await this.loadCredentials();
+      const unusedData = await checkPackagedDirectories(this.config, this.io);
+      this.status.report(() => unusedData);
       if (hasSecretFiles(this.config))
         this.stopReloading = startTask(this.io.clock, 'secretReload', () => void this.reload());
       const started = this.startRole(this.io);

@@ -14,6 +14,7 @@ import { nodeGunzip } from '../../io/node/gunzip.ts';
 import { containerMounts } from '../../io/node/mounts.ts';
 import { processMemory } from '../../io/node/process-facts.ts';
 import { NodeSecrets } from '../../io/node/secrets.ts';
+import { findPurgedDirectories } from '../../runtime/seed/packaged-directories.ts';
 import { BACKUP_ADVICE, inspect, openReader } from '../../runtime/seed/preflight.ts';
 import { inspectDirectory } from '../../runtime/startup/inspect.ts';
 import { noZooKeeperDataError, planStart } from '../../runtime/startup/plan.ts';
@@ -87,6 +88,7 @@ async function runChecks(
   const checks: Check[] = [
     ...startChecks(config, clients, terminal),
     () => checkWritable(config),
+    () => findPurgedDirectories(config, disk),
     () => checkData(config, disk, terminal, onLoaded),
     // Last, so that ZooKeeper's own jute.maxbuffer wins if all advised lines are pasted in order.
     async () => (host === null ? [] : checkRunningZooKeeper(config, settings, host)),

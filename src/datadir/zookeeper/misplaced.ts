@@ -3,7 +3,7 @@ import { isZooKeeperFile } from '../../storage/zookeeper-fence.ts';
 import { VERSION_DIRECTORY } from './directory.ts';
 
 /** `dataDir` in the official, Bitnami, Confluent and Strimzi images, and in Linux packages. */
-const USUAL_DIRECTORIES = [
+export const USUAL_DIRECTORIES: readonly string[] = [
   '/data',
   '/datalog',
   '/bitnami/zookeeper/data',

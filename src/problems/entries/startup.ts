@@ -242,6 +242,10 @@ export const MIGRATION: Entries = {
     ],
     see: [ZOOKEEPER_RUNS],
   },
+  'taken-over-data-unused': {
+    clients: 'Their znodes are missing.',
+    causes: 'The server uses the sample configuration.',
+  },
   'zookeeper-unchecked': {
     severity: 'warning',
     title: 'the server cannot tell whether ZooKeeper is running',

@@ -118,6 +118,7 @@ export type ReasonCode =
   | 'peer-login-rejected'
   | 'peer-handshake-unanswered'
   | 'zookeeper-has-run'
+  | 'taken-over-data-unused'
   | 'certificate-expired'
   | 'certificate-expiring'
   | 'peer-handshake-failed'
@@ -421,6 +422,13 @@ export const REASONS: Readonly<Record<ReasonCode, ReasonRow>> = {
     message: 'ZooKeeper has run since the take-over, and may have writes that Quoll lacks',
     advice:
       'Stop all ZooKeeper servers. To find those writes, search the log of this Quoll server for "since the take-over".',
+  },
+  'taken-over-data-unused': {
+    ...WARNING,
+    isLogged: true,
+    message: 'it serves a new tree instead of the data that was taken over',
+    advice:
+      'Stop the server, move /var/lib/quoll/quoll away, and follow "Replace Debian\'s package" in docs/migrating/from-zookeeper.md from step 2. To keep the new tree instead, rename the other "quoll" directory, if any, and restart.',
   },
 
   // The configuration.

@@ -1,0 +1,72 @@
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { describe, expect, it, onTestFinished } from 'vitest';
+import { configOf } from '../../config/load.test-helper.ts';
+import { DiskError } from '../../io/disk.ts';
+import { silentLogger } from '../../io/logger.ts';
+import { SimDisk } from '../../io/memory/disk.ts';
+import { NodeDisk } from '../../io/node/disk.ts';
+import { writeMarker } from '../../storage/marker.ts';
+import { checkPackagedDirectories, findPurgedDirectories } from './packaged-directories.ts';
+
+const HOME = '/var/lib/zookeeper';
+
+describe.skipIf(process.platform === 'win32')("a directory of ZooKeeper's package", () => {
+  const script = '/var/lib/dpkg/info/zookeeper.postrm';
+
+  it.each([
+    [`dataDir=${HOME}`, [script], [HOME]],
+    [`dataLogDir=${HOME}/log`, [script], [`${HOME}/log`]],
+    ['dataDir=/link', [script], ['/link']],
+    [`dataDir=${HOME}-2`, [script], []],
+    [`dataDir=${HOME}`, [], []],
+  ])('with %s and %j is %j', async (line, installed, expected) => {
+    const root = mkdtempSync(`${tmpdir()}/quoll-packaged-`);
+    onTestFinished(() => rmSync(root, { recursive: true }));
+    for (const path of [`${HOME}/log`, `${HOME}-2`, ...installed])
+      mkdirSync(root + path, { recursive: true });
+    symlinkSync(`${root}${HOME}/log`, `${root}/link`);
+    const disk = new NodeDisk();
+    disk.idOf = (path) => new NodeDisk().idOf(root + path);
+    const findings = await findPurgedDirectories(configOf(line), disk);
+    expect(findings.map(({ what }) => what.split(' ')[0])).toEqual(expected);
+  });
+});
+
+describe('the sample configuration', () => {
+  const sample = readFileSync('tools/packages/files/zoo.cfg', 'utf8');
+  const takenOver = [`${HOME}/quoll`, `${HOME}/version-2`];
+  const own = '/var/lib/quoll/quoll';
+
+  interface Machine {
+    paths?: string[];
+    line?: string;
+    unitList?: string;
+    isPrivate?: boolean;
+  }
+
+  it.each<[string, Machine, string[]]>([
+    ['beside a take-over', { paths: takenOver }, [`in ${HOME}`]],
+    ['at a later start', { paths: [...takenOver, own] }, [`in ${HOME}`]],
+    ['beside ZooKeeper alone', { paths: [`${HOME}/version-2`] }, []],
+    ['on a copy of that data', { paths: [...takenOver, `${own}/seed`] }, []],
+    ['with another port', { paths: takenOver, line: 'clientPort=2182' }, []],
+    ['with another directory', { paths: takenOver, line: 'dataDir=/other' }, []],
+    ['when the unit has found data', { isPrivate: true, unitList: '/zk\n/zk\n' }, ['in /zk']],
+    ['when the unit has found none', { isPrivate: true, unitList: '' }, []],
+    ['without the unit', { isPrivate: true }, [`possibly in ${HOME}, which it cannot read`]],
+    ['without the unit, at a later start', { isPrivate: true, paths: [own] }, []],
+  ])('%s', async (_, { paths = [], line = '', unitList, isPrivate }, expected) => {
+    const disk = new SimDisk();
+    for (const path of ['/run', ...paths]) await disk.makeDirectory(path);
+    if (unitList !== undefined) await writeMarker(disk, '/run', 'quoll-taken-over', unitList);
+    const idOf = disk.idOf.bind(disk);
+    disk.idOf = async (path) => {
+      if (isPrivate && path.startsWith(`${HOME}/`)) throw new DiskError('OTHER', path, 'EACCES');
+      return idOf(path);
+    };
+    const io = { disk, logger: silentLogger };
+    const conditions = await checkPackagedDirectories(configOf(sample, line), io);
+    expect(conditions.map(({ detail }) => detail)).toEqual(expected);
+  });
+});
