@@ -141,7 +141,10 @@ export class ArchiveObjects {
     const [what, advice] =
       id === NO_KEY_ID
         ? ['the object is not encrypted', 'To accept it, add the line "plain" to the key file']
-        : [`the object is encrypted with key ${id}`, 'Specify a key file that contains this key'];
+        : [
+            `the object is encrypted with key ${id}`,
+            'Specify a key file that contains this key: with --key-file or --config for a command, and as quoll.archive.keyFile for a server',
+          ];
     throw new StorageError('foreign', `${this.store.name}/${key}`, -1, -1, what, advice);
   }
 

@@ -72,7 +72,7 @@ export async function seedDirectory<T extends SeedContent>(
 
 async function refuseData(io: OfflineIo, target: Directories): Promise<void> {
   if (!(await holdsData(io, target))) return;
-  const advice = 'Specify a directory that is empty or does not exist';
+  const advice = `Specify a directory that is empty or does not exist, or stop its server and move ${pathsOf(target.dataDir).own} out of it`;
   throw unusable(target.dataDir, 'target directory already contains data', advice);
 }
 

@@ -116,7 +116,7 @@ test('a refused recursive ACL change changes nothing', async (testbed) => {
   await testbed.zk.setACL('/app/config', READABLE);
   const before = await testbed.znodes();
   const { err } = await quoll(testbed, 'acl', '-r', '/app', '--set', 'world:anyone:ra');
-  expect(err).toMatch(/nothing was changed.*credentials of digest:app$/m);
+  expect(err).toMatch(/nothing was changed.*credentials of digest:app \(log in with --auth/);
   expect(await testbed.znodes()).toEqual(before);
 });
 

@@ -15,6 +15,7 @@ import {
   loadConnection,
   loadEnsembleConnection,
 } from '../connection/load.ts';
+import { TLS_OPTIONS } from '../connection/missing-option.ts';
 import { addConnectionOptions, type ConnectionArguments } from '../connection/options.ts';
 import { environmentServer, parseServer } from '../connection/server-address.ts';
 import { DEFAULT_SERVER, integerParser } from '../connection/servers.ts';
@@ -159,7 +160,7 @@ async function servingState(
     if (mode === 'read-only') return { isServing: false, text: 'it is in read-only mode' };
     if (mode !== undefined) return { isServing: true, text: mode };
     if (!/zookeeper/i.test(srvr))
-      return { isServing: false, text: 'no valid answer to srvr; a TLS port needs --tls' };
+      return { isServing: false, text: `no valid answer to srvr; a TLS port needs ${TLS_OPTIONS}` };
     return (await isDelegatingLeader())
       ? { isServing: true, text: 'leader, and leaves clients to its followers' }
       : { isServing: false, text: 'it is starting or has no leader; run quoll status' };

@@ -7,6 +7,7 @@ import { NodeClock } from '../../io/node/clock.ts';
 import { Dialer } from '../../io/node/dialer.ts';
 import type { Terminal } from '../terminal.ts';
 import type { ConnectionSettings } from './load.ts';
+import { TLS_OPTIONS, withMissingOption } from './missing-option.ts';
 import { credentialAdder, tlsFailurePrinter } from './reconnects.ts';
 
 /** Long enough for a leader election. */
@@ -33,8 +34,9 @@ export async function connectOnce(
   let attemptsMax = retry ? Number.POSITIVE_INFINITY : parseConnectString(server).hosts.length;
   const abort = new AbortController();
   let attempts = 0;
-  let reason =
-    'the server closed the connection without granting a session; it may have no leader, be at its connection limit, or require --tls-ca and --tls-cert. "quoll status" tells which';
+  const tls = connection.network instanceof Dialer && connection.network.usesTls;
+  const needed = tls ? 'a certificate that it trusts (--tls-cert)' : TLS_OPTIONS;
+  let reason = `the server closed the connection without granting a session; it may have no leader, be at its connection limit, or require ${needed}. "quoll status" tells which`;
   let opened: Client | null = null;
   let onReconnect = (): void => {};
   const network: World['network'] = {
@@ -42,19 +44,19 @@ export async function connectOnce(
       // Not at once, because the client is in the middle of a step.
       queueMicrotask(onReconnect);
       const failure = opened?.connectionError;
-      if (failure?.kind === 'tls') reason = `cannot reach ${server}: ${failure.cause.message}`;
+      if (failure?.kind === 'tls')
+        reason = `cannot reach ${server}: ${withMissingOption(failure.cause, tls)}`;
       // After a refused Kerberos ticket, the client limits its own attempts and reports why.
       if (failure?.kind === 'authentication') attemptsMax = Number.POSITIVE_INFINITY;
       // The abort has no effect once the client has a session.
       if (++attempts > attemptsMax) queueMicrotask(() => abort.abort(new ConnectError(reason)));
       return connection.network.connect(peer, open, (error) => {
-        reason = `cannot reach ${server}: ${error.message}`;
+        reason = `cannot reach ${server}: ${withMissingOption(error, tls)}`;
         failed(error);
       });
     },
   };
   const { auth = [], currentAuth = () => auth, hint, ...sasl } = connection.authentication;
-  const tls = connection.network instanceof Dialer && connection.network.usesTls;
   const options = {
     ...sasl,
     tls,

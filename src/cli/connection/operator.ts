@@ -15,6 +15,7 @@ import type { Stdio } from '../stdio.ts';
 import type { Terminal } from '../terminal.ts';
 import { type AdminHost, type AdminTarget, resolveTarget } from './admin-target.ts';
 import { askWord } from './ask-word.ts';
+import { TLS_OPTIONS } from './missing-option.ts';
 import { addressesOf, parseServer } from './server-address.ts';
 
 const POLL_MS = 200;
@@ -74,7 +75,7 @@ export class OperatorClient {
       reply = Object(parseBoundedJson(text));
     } catch {
       throw new NoAnswerError(
-        `${server} gave no answer: it needs TLS, or is not Quoll 0.2.0 or later, or the connection was lost${doubt}`,
+        `${server} gave no answer: it needs TLS (${TLS_OPTIONS}), or is not Quoll 0.2.0 or later, or the connection was lost${doubt}`,
       );
     }
     if ('result' in reply) return reply.result;

@@ -1,5 +1,6 @@
 import { mkdirSync } from 'node:fs';
 import { expect, onTestFinished, test, vi } from 'vitest';
+import { unusable } from '../../datadir/unusable.ts';
 import { newDirectory } from '../../test-kit/running-server.test-helper.ts';
 import { Kept } from '../terminal.test-helper.ts';
 import { reportingUnfinished } from './unfinished-target.ts';
@@ -19,4 +20,19 @@ test.each([
     process.listeners('SIGTERM').at(-1)?.('SIGTERM');
   });
   expect(kept.err).toMatch(expected);
+});
+
+test.each([
+  ['a missing option', unusable('archive', 'encrypted', 'Pass --key-file'), false],
+  ['an outage', new Error('the store is unreachable'), true],
+])('advises the same command only if it can succeed after %s', async (_, error, isAdvised) => {
+  const into = newDirectory();
+  const kept = new Kept();
+  const failed = reportingUnfinished({ into, rerun: '"again"' }, kept.terminal, async () => {
+    mkdirSync(`${into}/quoll/unfinished`, { recursive: true });
+    throw error;
+  });
+  await expect(failed).rejects.toBe(error);
+  expect(kept.err).toContain('is unfinished');
+  expect(kept.err.includes('"again"')).toBe(isAdvised);
 });

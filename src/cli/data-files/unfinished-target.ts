@@ -2,7 +2,9 @@ import { existsSync, readdirSync, rmdirSync } from 'node:fs';
 import { dirname, resolve, sep } from 'node:path';
 import { printable } from '../../base/printable.ts';
 import { DiskError } from '../../io/disk.ts';
+import { StorageError } from '../../storage/errors.ts';
 import { startEmptyAdvice } from '../../storage/unfinished.ts';
+import { InvocationError } from '../exit-code.ts';
 import { withCleanup } from '../signals.ts';
 import { printWarning, type Terminal } from '../terminal.ts';
 
@@ -32,26 +34,33 @@ export async function reportingUnfinished<T>(
   const isMarked = (): boolean => existsSync(path) || existsSync(`${path}.tmp`);
   const hadResult = !isMarked() && hasSnapshots(dirname(path));
   const wasEmpty = namesBelow(dirname(path)).length === 0;
-  const report = (isRunning: boolean): void => {
+  const report = (isRunning: boolean, finish: string): void => {
     const otherwise = marker === QUOLL_MARKER ? `${startEmptyAdvice(into)}. ` : '';
-    const text = `${into} is unfinished, and no server will start on it. ${otherwise}To finish it, run ${rerun}`;
+    const text = `${into} is unfinished, and no server will start on it. ${otherwise}${finish}`;
     if (isMarked()) printWarning(terminal, printable(text));
     else if (!hadResult && hasSnapshots(dirname(path))) {
       const doubt = `${into} is completely written, but may be marked as unfinished after a power failure`;
       printWarning(terminal, printable(doubt));
     } else if (wasEmpty && isRunning && existsSync(dirname(path))) {
       // The thread pool can still create the marker before the process ends.
-      printWarning(terminal, printable(`${into} may be unfinished. To finish it, run ${rerun}`));
+      printWarning(terminal, printable(`${into} may be unfinished. ${finish}`));
     }
   };
   try {
-    return await withCleanup(() => report(true), fill);
+    return await withCleanup(() => report(true, `To finish it, run ${rerun}`), fill);
   } catch (error) {
     // The marker of a locked target belongs to a command that is still running.
-    if (!isLockedAt(error, dirname(path))) report(false);
+    if (!isLockedAt(error, dirname(path))) report(false, adviceAfter(error, rerun));
     for (const directory of created) removeIfEmpty(directory);
     throw error;
   }
+}
+
+/** A command that has refused its source or its arguments would only refuse them again. */
+function adviceAfter(error: unknown, rerun: string): string {
+  return error instanceof StorageError || error instanceof InvocationError
+    ? 'To finish it, correct the options or the source, as the following error says'
+    : `To finish it, remove the cause of the following error, and then run ${rerun}`;
 }
 
 function isLockedAt(error: unknown, directory: string): boolean {

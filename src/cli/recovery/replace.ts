@@ -61,7 +61,7 @@ function advice(error: ZooKeeperError, member: string, credentials: string): str
     case Err.authFailed:
       return `authentication failed with ${credentials}`;
     case Err.noAuth:
-      return 'only the super user or the local user of a server may replace a member; pass --data-dir DIR on its machine, or --auth digest:super:<password> (or QUOLL_AUTH), which requires DigestAuthenticationProvider.superDigest on the servers';
+      return "only the super user or the local user of a server may replace a member; pass --data-dir DIR on its machine, the super user's --tls-cert, or --auth digest:super:<password> (or QUOLL_AUTH), which requires DigestAuthenticationProvider.superDigest on the servers";
     case Err.newConfigNoQuorum:
       return `no empty server is running as server.${member}, or the other members have no quorum; if its data is lost, start it with only myid in its dataDir, then retry`;
     case Err.badArguments:

@@ -10,6 +10,7 @@ import type { CommandContext } from '../command.ts';
 import { ConnectError } from '../connection/connect-once.ts';
 import { addConnectionOptions } from '../connection/options.ts';
 import { serversOption } from '../connection/servers.ts';
+import { hasOption } from '../defaults/options.ts';
 import { CommandError, ExitCode, explain } from '../exit-code.ts';
 import { StandardOutput, type Stdio } from '../stdio.ts';
 import { printFailure, printWarning, type Terminal } from '../terminal.ts';
@@ -61,6 +62,13 @@ function describe(error: Error): string {
   return printable(advice === undefined || hasNote ? error.message : `${error.message}; ${advice}`);
 }
 
+/** Not for a command with a second connection, because either side may have refused it. */
+function credentialsHint(error: Error, command: Command): string {
+  const isDenied = error instanceof SubtreeError && error.code === 'noAuth';
+  const hasOneLogin = hasOption(command, 'auth') && !hasOption(command, 'toAuth');
+  return isDenied && hasOneLogin ? ' (log in with --auth, --tls-cert or --jaas)' : '';
+}
+
 /** Adds the common options, and runs `action` with sessions that open on demand. */
 export function sessionsAction<A>(
   command: Command,
@@ -69,7 +77,7 @@ export function sessionsAction<A>(
   failureCode: number = ExitCode.unexpected,
 ): void {
   const fail = (error: Error): void => {
-    printFailure(terminal, describe(error), error);
+    printFailure(terminal, describe(error) + credentialsHint(error, command), error);
     setExitCode(failureCode);
   };
   ZNODE_COMMANDS.add(command);
