@@ -9,8 +9,8 @@ COPY tsconfig.json ./
 COPY src src
 COPY tools tools
 RUN node tools/build.mjs && npm prune --omit=dev --ignore-scripts
-# SIGUSR1 would open the debugger. A NODE_IMAGE before 22.14 lacks the flag.
-RUN if node --disable-sigusr1 -e 0; then sed -i '1s/env node$/env -S node --disable-sigusr1/' dist/quoll.cjs; fi
+# node.sh passes this flag, which a NODE_IMAGE before 22.14 lacks.
+RUN if node --disable-sigusr1 -e 0; then sed -i '1s,env node$,env /opt/quoll/docker/node.sh,' dist/quoll.cjs; fi
 
 FROM ${NODE_IMAGE} AS runtime
 LABEL org.opencontainers.image.title="Quoll" org.opencontainers.image.version="0.9.0"

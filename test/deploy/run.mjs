@@ -7,8 +7,9 @@ import { alerts, dashboard } from './monitoring.mjs';
 import * as otherImages from './other-images.mjs';
 import { scratch, stopAll } from './programs.mjs';
 import * as scripts from './scripts.mjs';
+import { signals } from './signals.mjs';
 
-const parts = { ...scripts, ...otherImages, ...chart, alerts, dashboard };
+const parts = { ...scripts, ...otherImages, ...chart, alerts, dashboard, signals };
 const { values } = parseArgs({ options: { only: { type: 'string' } } });
 for (const name of chosen(values.only, Object.keys(parts))) {
   test(name, { timeout: 900_000 }, () => parts[name]().finally(stopAll));
