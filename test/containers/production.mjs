@@ -9,25 +9,19 @@ import { blocksOf } from '../lib/manual.mjs';
 import { buildPackages } from '../lib/packages.mjs';
 import { step, test } from '../lib/testing.mjs';
 import { bootMachines, onServer, onWorkstation, SERVERS, workDirectory } from './machines.mjs';
+import { CONFIG, healthy, logOf, procedures } from './maintenance.mjs';
 import { podman, until } from './podman.mjs';
 
 assert.equal(process.ppid, 1, 'use test/containers/run.mjs');
 
 const PAGE = 'docs/operating/production.md';
 const UPGRADE = 'docs/operating/upgrade.md';
-const CONFIG = '--config /etc/quoll/zoo.cfg';
 const hosts = Object.keys(SERVERS);
 const headings = readFileSync(join(projectRoot, PAGE), 'utf8').match(/(?<=^## )\d\. .*/gm);
 /** Playwright has to start the browser, so the page's command only records how. */
 const CHROMIUM = 'chromium() { printf "%s\\n" "$HOME" "$@" > chromium.args; }';
 
 const inWorkDirectory = (name) => join(workDirectory(), name);
-const logOf = (host) => onServer(host, 'journalctl --sync; journalctl -u quoll -o cat');
-
-function healthy() {
-  const status = () => onServer('zk1', `quoll status ${CONFIG}`).catch(() => false);
-  return until('the ensemble is healthy', status);
-}
 
 async function startChromium() {
   const [home, flag, url] = readFileSync(inWorkDirectory('chromium.args'), 'utf8').split('\n');
@@ -123,14 +117,13 @@ const checks = {
     await until('three are scraped', async () => (await onWorkstation(query)).includes('"3"'));
   },
 
-  async 'the linked pages restart, rebalance and back up these servers'() {
+  async 'the linked pages restart and rebalance these servers'() {
     const pids = () =>
       Promise.all(hosts.map((one) => onServer(one, 'systemctl show quoll -P MainPID')));
     const before = await pids();
     await onWorkstation(blocksOf(UPGRADE, 'Rolling restart')[0]);
     for (const [i, pid] of (await pids()).entries()) assert.notEqual(pid, before[i]);
     await onServer('zk1', blocksOf(UPGRADE, 'Rebalance the clients')[0]);
-    await onServer('zk1', blocksOf('docs/operating/backup.md', 'Back up')[0].split('\n')[0]);
     await healthy();
   },
 
@@ -148,11 +141,12 @@ const checks = {
   },
 };
 
-test('the production set-up', { timeout: 1_200_000 }, async (t) => {
+test('the production set-up', { timeout: 2_400_000 }, async (t) => {
   try {
     await bootMachines();
     for (const [name, body] of Object.entries(steps)) await step(t, name, body);
     for (const [name, body] of Object.entries(checks)) await t.test(name, body);
+    for (const [name, body] of Object.entries(procedures)) await step(t, name, body);
   } catch (error) {
     for (const host of hosts) console.error(await logOf(host).catch(String));
     throw error;

@@ -9,3 +9,13 @@ export function blocksOf(page, heading, language = 'sh') {
   const blocks = [...section.matchAll(/^ *```(\w+)\n([\s\S]*?)^ *```$/gm)];
   return blocks.filter(([, name]) => name === language).map(([, , block]) => block);
 }
+
+/** The first inline code, or line of a shell block, on a page that matches `pattern`. */
+export function commandOf(page, pattern) {
+  const text = readFileSync(join(projectRoot, page), 'utf8');
+  const command = [...text.matchAll(/```sh\n([\s\S]*?)```|`([^`\n]+)`/g)]
+    .flatMap(([, block, inline]) => (block ?? inline).split('\n').map((line) => line.trim()))
+    .find((line) => pattern.test(line));
+  if (command === undefined) throw new Error(`${page} has no command that matches ${pattern}`);
+  return command;
+}
