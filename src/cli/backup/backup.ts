@@ -180,7 +180,7 @@ function advice({ code, message }: ZooKeeperError): string {
     case Err.authFailed:
       return 'authentication failed';
     case Err.noAuth:
-      return "only a super user or the local user of a server may take a backup; pass --data-dir DIR on the server's machine, or super user credentials";
+      return "only a super user or the local user of a server may take a backup; pass --data-dir DIR on the server's machine, or super user credentials with --auth or --tls-cert";
     case Err.unimplemented:
       return 'the server does not support backups; it is ZooKeeper or an earlier version of Quoll';
     case Err.systemError:

@@ -37,7 +37,7 @@ export function resolveTarget(
   const remote = addressesOf(server);
   if (remote.length > 0) return { server: remote.join(','), token: null };
   throw new InvocationError(
-    'no server given: pass --data-dir DIR of a server that runs on this machine, or --server host:port',
+    'no server given: pass --config ZOO.CFG or --data-dir DIR of a server that runs on this machine, or --server host:port',
   );
 }
 

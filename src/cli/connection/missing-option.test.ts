@@ -21,7 +21,7 @@ afterAll(async () => {
   rmSync(dir, { recursive: true });
 });
 
-it.each([['ls', '/'], ['sessions'], ['replace', '3']])(
+it.each([['ls', '/'], ['sessions'], ['safe-to-stop'], ['replace', '3']])(
   '%s names the options for a TLS port',
   async (...command) => {
     const { out, err } = await runWithStdio([...command, ...target]);

@@ -37,7 +37,7 @@ function statusFields(status: ServerStatus): LogFields {
   };
 }
 
-/** Linux reports the resident size in a file, which a server without free descriptors cannot open. */
+/** On Linux this opens a file, which fails if the server has no free descriptor. */
 function memoryUsage(): NodeJS.MemoryUsage | null {
   try {
     return process.memoryUsage();

@@ -6,8 +6,9 @@ import { parseBoundedJson } from '../../base/json-size.ts';
 import type { Peer } from '../../io/network.ts';
 import { REASONS } from '../../server/service/reasons.ts';
 import { HEALTHY, type ServiceState, serviceState } from '../../server/service/state.ts';
+import { TLS_OPTIONS } from '../connection/missing-option.ts';
 
-const NO_ANSWER = 'no valid answer to srvr; a TLS port needs --tls';
+const NO_ANSWER = `no valid answer to srvr; a TLS port needs ${TLS_OPTIONS}`;
 
 export interface StatusHost {
   ask(server: Peer, word: string): Promise<string>;
