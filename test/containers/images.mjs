@@ -1,13 +1,15 @@
 // Builds deploy/docker/Dockerfile, unchanged, on a base image that needs no image registry.
 import { existsSync, readFileSync, realpathSync } from 'node:fs';
 import { join } from 'node:path';
-import { projectRoot } from '../lib/builds.mjs';
+import { buildRelease, projectRoot } from '../lib/builds.mjs';
 import { outputOf } from '../lib/commands.mjs';
 import {
   BASE_IMAGE,
+  DROP_IN_IMAGE,
   environment,
   IMAGE,
   PAUSE_IMAGE,
+  RELEASED_IMAGE,
   SYSTEMD_IMAGE,
   scratch,
   tools,
@@ -43,7 +45,7 @@ function build(tag, file, context, ...options) {
   return podmanOnline('build', ...flags, `--tag=${tag}`, `--file=${file}`, context);
 }
 
-export async function buildImage() {
+async function buildBaseImage() {
   const [, lts] = /^ARG NODE_IMAGE=node:(\d+)/m.exec(readFileSync(dockerfile, 'utf8'));
   const node = join(projectRoot, `.tmp/node-${lts}`);
   for (const path of [node, `${tools}/debian.tar`]) {
@@ -57,8 +59,24 @@ ENV PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin
 RUN ln -s /opt/node/bin/node /opt/node/bin/npm /usr/local/bin && useradd -m -u 1000 node
 `;
   await build(BASE_IMAGE, write('base.Dockerfile', base), realpathSync(node));
-  const options = [`--build-arg=NODE_IMAGE=${BASE_IMAGE}`, ...(await npmMounts())];
-  await build(IMAGE, dockerfile, projectRoot, ...options);
+}
+
+async function buildQuoll(tag, root, ...options) {
+  const flags = [`--build-arg=NODE_IMAGE=${BASE_IMAGE}`, ...(await npmMounts()), ...options];
+  await build(tag, join(root, 'deploy/docker/Dockerfile'), root, ...flags);
+}
+
+export async function buildImage() {
+  await buildBaseImage();
+  await buildQuoll(IMAGE, projectRoot);
+}
+
+/** Both targets, which share their layers, and the last image without other images' directories. */
+export async function buildImageVariants() {
+  await buildBaseImage();
+  await buildQuoll(IMAGE, projectRoot, '--layers=true');
+  await buildQuoll(DROP_IN_IMAGE, projectRoot, '--layers=true', '--target=drop-in');
+  await buildQuoll(RELEASED_IMAGE, buildRelease('775882bf').root);
 }
 
 /** A Debian host with systemd, rpm and ZooKeeper, and without Node.js. */

@@ -6,6 +6,8 @@ import { outputOf } from '../lib/commands.mjs';
 import { eventually } from '../lib/waiting.mjs';
 
 export const IMAGE = 'localhost/quoll:test';
+export const DROP_IN_IMAGE = 'localhost/quoll:drop-in';
+export const RELEASED_IMAGE = 'localhost/quoll:released';
 /** Debian with Node.js, in place of the official `node` image. */
 export const BASE_IMAGE = 'localhost/node:test';
 export const SYSTEMD_IMAGE = 'localhost/systemd:test';

@@ -1,12 +1,13 @@
 // Builds the image, and runs one suite with it in namespaces that have no route to other hosts.
 // Needs root, a build, `.ci/run install` and, for the image, the package registries.
-//   node test/containers/run.mjs [compose|systemd|kubelet|production]
+//   node test/containers/run.mjs [compose|set-ups|systemd|kubelet|production]
 import assert from 'node:assert/strict';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { launch } from '../lib/commands.mjs';
 import {
   buildImage,
+  buildImageVariants,
   buildMachineImage,
   buildSystemdImage,
   ISOLATE,
@@ -16,6 +17,7 @@ import { configure } from './podman.mjs';
 
 const PREPARATIONS = {
   compose: buildImage,
+  'set-ups': buildImageVariants,
   systemd: buildSystemdImage,
   kubelet: prepareNode,
   production: buildMachineImage,
