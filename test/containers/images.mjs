@@ -79,12 +79,12 @@ export async function buildImageVariants() {
   await buildQuoll(RELEASED_IMAGE, buildRelease('775882bf').root);
 }
 
-/** A Debian host with systemd, rpm and ZooKeeper, and without Node.js. */
+/** A Debian host with systemd, rpm, needrestart and ZooKeeper's service, and without Node.js. */
 export async function buildSystemdImage() {
   await podmanOnline('import', `${tools}/debian.tar`, 'localhost/debian:test');
   const text = `FROM localhost/debian:test
 ENV PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin
-RUN apt-get update && apt-get install -y --no-install-recommends systemd rpm zookeeper
+RUN apt-get update && apt-get install -y --no-install-recommends systemd rpm needrestart zookeeperd && systemctl disable zookeeper
 `;
   await build(SYSTEMD_IMAGE, write('systemd.Dockerfile', text), import.meta.dirname);
 }

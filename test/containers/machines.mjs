@@ -19,7 +19,7 @@ export function onWorkstation(script) {
   return podman('exec', ...options, 'workstation', 'bash', '-ec', script);
 }
 
-async function boot(name, source, target) {
+async function boot(name, source, target, image = MACHINE_IMAGE) {
   mkdirSync(source, { recursive: true });
   // Debian's installer gives a machine's own name this address.
   const names = Object.entries({ localhost: '127.0.0.1', ...ADDRESSES, [name]: '127.0.1.1' });
@@ -29,15 +29,26 @@ async function boot(name, source, target) {
     ...['--no-hosts', `--volume=${hosts}:/etc/hosts`, `--volume=${source}:${target}`],
     // The unit's restrictions are mounts, for which systemd needs SYS_ADMIN.
     ...['--systemd=always', '--cap-add=SYS_ADMIN,SYS_CHROOT,AUDIT_WRITE'],
+    // Init scripts identify another user's process by its program.
+    '--cap-add=SYS_PTRACE',
   ];
-  await podman('run', '--detach', ...options, MACHINE_IMAGE, '/lib/systemd/systemd');
+  await podman('run', '--detach', ...options, image, '/lib/systemd/systemd');
   await until(`${name} has booted`, () =>
-    onServer(name, 'systemctl is-active ssh').catch(() => ''),
+    onServer(name, 'systemctl is-active multi-user.target').catch(() => ''),
   );
 }
 
+const createNetwork = () =>
+  podman('network', 'create', '--disable-dns', '--subnet=10.89.7.0/24', 'site');
+
+/** Only the servers, from another image, with the directory `files` at /files. */
+export async function bootServers(image, files) {
+  await createNetwork();
+  for (const host of Object.keys(SERVERS)) await boot(host, files, '/files', image);
+}
+
 export async function bootMachines() {
-  await podman('network', 'create', '--disable-dns', '--subnet=10.89.7.0/24', 'site');
+  await createNetwork();
   await boot('workstation', workDirectory(), workDirectory());
   await onServer(
     'workstation',

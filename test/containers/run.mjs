@@ -1,6 +1,6 @@
 // Builds the image, and runs one suite with it in namespaces that have no route to other hosts.
 // Needs root, a build, `.ci/run install` and, for the image, the package registries.
-//   node test/containers/run.mjs [compose|set-ups|systemd|kubelet|production]
+//   node test/containers/run.mjs [compose|set-ups|systemd|take-over|kubelet|production]
 import assert from 'node:assert/strict';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
@@ -19,6 +19,7 @@ const PREPARATIONS = {
   compose: buildImage,
   'set-ups': buildImageVariants,
   systemd: buildSystemdImage,
+  'take-over': buildSystemdImage,
   kubelet: prepareNode,
   production: buildMachineImage,
 };

@@ -3,6 +3,7 @@
 import assert from 'node:assert/strict';
 import { mkdirSync, readFileSync } from 'node:fs';
 import { versionOf } from '../../tools/packages/packages.mjs';
+import { inspectRuntime } from '../../tools/packages/runtime.mjs';
 import { projectRoot } from '../lib/builds.mjs';
 import { outputOf } from '../lib/commands.mjs';
 import { buildPackages } from '../lib/packages.mjs';
@@ -29,15 +30,20 @@ function commandsOf(page, heading) {
   return commands.replaceAll('x64', process.arch);
 }
 
-/** The next version differs in its number and in the console's files. */
-async function buildBothVersions() {
+/**
+ * The next version differs in its number and in the console's files. Its copy in `rebuilt` differs
+ * only in the version of Node.js.
+ */
+async function buildVersions() {
   const project = `${scratch()}/next`;
-  for (const directory of [files, project]) mkdirSync(directory);
+  for (const directory of [files, `${files}/rebuilt`, project]) mkdirSync(directory);
   buildPackages(files, ['tar.gz', 'deb', 'rpm']);
   const script = `ln -s "$0"/* .; rm dist; cp -r "$0/dist" .
     sed -i 's/"${VERSION}"/"${NEXT}"/' dist/*.cjs; echo ${NEXT} >>dist/console/index.html`;
   await outputOf('sh', ['-ec', script, projectRoot], { cwd: project });
   buildPackages(files, ['deb', 'rpm'], { project, version: NEXT });
+  const runtime = { ...inspectRuntime(), version: '100.0.0' };
+  buildPackages(`${files}/rebuilt`, ['deb', 'rpm'], { project, version: NEXT, runtime });
 }
 
 function booted() {
@@ -56,7 +62,7 @@ async function assertRuns(version) {
 const [aptInstall, enable] = commandsOf('install', 'Install the deb or rpm').split('\n');
 
 /** One session writes from the first start until after the removal. */
-function packageSteps({ install, upgrade, verify, remove }) {
+function packageSteps({ install, upgrade, rebuild, verify, remove }) {
   let writer;
   const keepsRunning = async (command, version) => {
     const pid = await show('MainPID');
@@ -80,12 +86,18 @@ function packageSteps({ install, upgrade, verify, remove }) {
       assert.match(await shell('/usr/share/zookeeper/bin/zkServer.sh version'), /Apache ZooKeeper/);
     },
 
+    async 'the user quoll can run zkServer.sh'() {
+      const script = 'runuser -u quoll /usr/lib/quoll/bin/zkServer.sh';
+      await shell(`${script} start; quoll wait --timeout 120; ${script} stop`);
+      assert.match(await shell('cat /var/log/quoll/*.out'), /serves/);
+    },
+
     async 'the server serves as soon as the unit has started'() {
       await shell(`echo maxClientCnxns=77 >>/etc/quoll/zoo.cfg; ${enable}`);
       assert.match(await fourLetterWord(2181, 'srvr'), /^Mode: standalone$/m);
       const status = await shell('/usr/lib/quoll/bin/zkServer.sh status 2>&1');
       assert.match(status, /Using config: \/usr\/lib\/quoll\/.*Mode: standalone/s);
-      await shell('quoll create /a kept');
+      await shell('quoll status; quoll create /a kept');
       writer = await Writer.start(ADDRESS);
     },
 
@@ -94,13 +106,25 @@ function packageSteps({ install, upgrade, verify, remove }) {
       assert.equal(await show('UnitFileState'), 'enabled');
     },
 
+    async 'needrestart defers the restart'() {
+      const pid = await show('MainPID');
+      const output = await shell('needrestart -l -r a 2>&1');
+      assert.match(output, /being deferred:\s+systemctl restart quoll/);
+      assert.equal(await show('MainPID'), pid);
+    },
+
     async 'a restart runs the new version'() {
       await shell('systemctl restart quoll');
       await assertRuns(NEXT);
     },
 
+    async 'a rebuild with a newer Node.js is an upgrade'() {
+      await keepsRunning(rebuild, NEXT);
+      await assert.rejects(shell(`${upgrade} 2>&1`), { stdout: /downgraded|is newer than/ });
+    },
+
     async 'a removal leaves the server running until it is stopped'() {
-      await keepsRunning(remove, NEXT);
+      await keepsRunning(`${remove}; needrestart -l -r a`, NEXT);
       assert.equal(await shell('find /usr /etc/systemd -name "*quoll*"'), '');
       await writer.assertOn(ADDRESS);
       await writer.stop();
@@ -202,6 +226,7 @@ const hosts = {
     ...packageSteps({
       install: aptInstall,
       upgrade: `apt-get install -y ./${nameOf(NEXT)}.deb`,
+      rebuild: `apt-get install -y ./rebuilt/${nameOf(NEXT)}.deb`,
       verify: 'dpkg --verify quoll',
       remove: 'apt-get purge -y quoll',
     }),
@@ -211,20 +236,21 @@ const hosts = {
   rpm: packageSteps({
     install: `rpm --install --nodeps ${nameOf(VERSION)}.rpm`,
     upgrade: `rpm --upgrade --nodeps ${nameOf(NEXT)}.rpm`,
+    rebuild: `rpm --upgrade --nodeps rebuilt/${nameOf(NEXT)}.rpm`,
     verify: 'rpm --verify --nodeps quoll',
     remove: 'rpm --erase quoll',
   }),
   archive: archiveSteps,
 };
 
-await buildBothVersions();
+await buildVersions();
 for (const [format, steps] of Object.entries(hosts)) {
   test(`the ${format}`, { timeout: 900_000 }, async (t) => {
     // The unit's restrictions are mounts, for which systemd needs SYS_ADMIN. The network is the
-    // empty one of isolate.sh.
+    // empty one of isolate.sh. needrestart needs SYS_PTRACE.
     const options = [
       '--systemd=always',
-      '--cap-add=SYS_ADMIN',
+      '--cap-add=SYS_ADMIN,SYS_PTRACE',
       '--network=host',
       `--volume=${files}:/files:ro`,
     ];
