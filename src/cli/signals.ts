@@ -70,12 +70,14 @@ async function deliverSignals(): Promise<void> {
   await setImmediate();
 }
 
-/**
- * A signal may arrive together with the last reply. Ctrl-C may also cause a failure itself, by
- * ending a tunnel or the other end of a pipe.
- */
-function withLateSignals<T>(result: Promise<T>): Promise<T> {
-  return result.finally(deliverSignals);
+/** Ctrl-C may cause the failure itself, by ending a tunnel or the other end of a pipe. */
+async function withLateSignals<T>(result: Promise<T>): Promise<T> {
+  try {
+    return await result;
+  } catch (error) {
+    await deliverSignals();
+    throw error;
+  }
 }
 
 /** SIGINT takes precedence, because only it changes how the process ends. */
@@ -93,7 +95,8 @@ export function abortable<T>(work: (signal: AbortSignal) => Promise<T>): Promise
 /** Like `abortable`, but the signal also stops the calling script, even if `work` completes. */
 export function interruptible<T>(work: (signal: AbortSignal) => Promise<T>): Promise<T> {
   return withSignals(STOP_SIGNALS, noteSignal, () =>
-    abortable((signal) => withLateSignals(work(signal))),
+    // A signal may arrive together with the last reply.
+    abortable((signal) => work(signal).finally(deliverSignals)),
   );
 }
 
@@ -103,18 +106,7 @@ export function interruptedError(): CommandError {
 
 /** If a stop signal arrives while `work` runs, calls `cleanUp`, and then lets the signal act. */
 export function withCleanup<T>(cleanUp: () => void, work: () => Promise<T>): Promise<T> {
-  let isComplete = false;
-  const complete = async (): Promise<T> => {
-    const result = await work();
-    isComplete = true;
-    return result;
-  };
   const onSignal = (signal: NodeJS.Signals): void => {
-    // Nothing is left to clean up, and the command has yet to print its result.
-    if (isComplete) {
-      noteSignal(signal);
-      return;
-    }
     cleanUp();
     const isEnd = signal === 'SIGINT' && process.listenerCount(signal) === 1 && canEndBySignal();
     if (isEnd) interruption.report();
@@ -123,5 +115,5 @@ export function withCleanup<T>(cleanUp: () => void, work: () => Promise<T>): Pro
     if (isEnd) endByInterrupt();
     else raise(signal);
   };
-  return withSignals(STOP_SIGNALS, onSignal, () => withLateSignals(complete()));
+  return withSignals(STOP_SIGNALS, onSignal, () => withLateSignals(work()));
 }
