@@ -52,13 +52,13 @@ export class CatchUpTestbed extends Testbed {
     return realClient(machine, `${name}:2181`, { sessionTimeoutMs: 40_000 });
   }
 
-  async write(count: number): Promise<void> {
-    for (let i = 0; i < count; i++) await this.settle(this.writeOnce());
+  async write(count: number, bytes = VALUE_BYTES): Promise<void> {
+    for (let i = 0; i < count; i++) await this.settle(this.writeOnce(bytes));
   }
 
   /** Limits what reaches the server from each voter. */
-  narrow({ name }: SimServer, bytesPerSecond: number): void {
-    for (const sender of this.cluster.servers) {
+  narrow({ name }: SimServer, bytesPerSecond: number, senders = this.cluster.servers): void {
+    for (const sender of senders) {
       const uplink = { bytesPerMs: bytesPerSecond / 1_000, segmentBytes: 4_096, busyUntilUs: 0 };
       this.network.links.change([sender.name], [name], { uplink });
     }
@@ -92,9 +92,9 @@ export class CatchUpTestbed extends Testbed {
     return this.storageOf(server).log.segments.reduce((sum, { bytes }) => sum + bytes, 0);
   }
 
-  private writeOnce(): Promise<unknown> {
+  private writeOnce(bytes = VALUE_BYTES): Promise<unknown> {
     assert(this.writer !== null, 'the ensemble has not begun');
-    return this.writer.setData('/0', new Uint8Array(VALUE_BYTES));
+    return this.writer.setData('/0', new Uint8Array(bytes));
   }
 
   private writeInBackground(): void {
