@@ -1,5 +1,6 @@
-// Measures exact copies, `cp --follow` and a large undo, each with a server of its own.
-// Usage: node bench/subtrees.mjs [copy] [follow] [undo] [--znodes N] [--rate 2000] [--seconds 10]
+// Measures exact copies, `cp --follow`, a large undo and `find --delete`, each on its own server.
+// Usage: node bench/subtrees.mjs [copy] [follow] [undo] [prune] [--znodes N]
+//   [--rate 2000] [--seconds 10]
 import assert from 'node:assert/strict';
 import { readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
@@ -166,7 +167,18 @@ async function undo(znodes = 1_000_000) {
   await server.stop();
 }
 
-const CASES = { copy, follow, undo };
+async function prune(znodes = 1_000_000) {
+  const commands = ['rm -r /app', 'find /app --depth 2 --older-than 0 --delete --yes'];
+  for (const [index, command] of commands.entries()) {
+    const server = await serve('quoll', `prune-${index}`);
+    await fill(server, znodes);
+    const { ms, peakMiB } = await timed([...command.split(' '), '--server', server.address]);
+    console.log(`${command}: ${znodes} znodes in ${seconds(ms)}, ${Math.round(peakMiB)} MiB`);
+    await server.stop();
+  }
+}
+
+const CASES = { copy, follow, undo, prune };
 console.log(describeMachine(machineFacts(true)));
 for (const name of positionals.length > 0 ? positionals : Object.keys(CASES)) {
   assert(Object.hasOwn(CASES, name), `unknown case ${name}`);

@@ -18,12 +18,12 @@ export function fitsOneRequest(tree: TreeClient, changes: readonly PlannedChange
   );
 }
 
-export async function batchesOf(
+export async function batchesOf<T extends PlannedChange>(
   tree: TreeClient,
-  changes: readonly PlannedChange[],
+  changes: readonly T[],
   changesMax: number = BATCH_CHANGES,
-): Promise<PlannedChange[][]> {
-  const batches: PlannedChange[][] = [];
+): Promise<T[][]> {
+  const batches: T[][] = [];
   let bytes = 0;
   await eachPaced(changes, (change) => {
     const size = requestBytes(tree, [change]);

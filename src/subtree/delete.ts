@@ -49,7 +49,7 @@ export async function deleteSubtree(
     fitsOneDeletion(listed.length, pathBytes) &&
     ((await deleteAtOnce(tree, root, listed.length, pathBytes)) ||
       (await deleteInOneMulti(tree, listed)));
-  if (!isDone) await checkDeletions(tree, root, await samplesOf(listed), options);
+  if (!isDone) await checkDeletions(tree, root, [root, ...(await samplesOf(listed))], options);
   if (!isDone && !options.dryRun) await deleteEach(tree, root, listed, options);
   return {
     znodes: listed.length,
@@ -104,18 +104,18 @@ async function samplesOf(listed: readonly Listed[]): Promise<Iterable<string>> {
 }
 
 /**
- * Throws if a guard or an ACL would stop the deletion of a subtree halfway. `samples` has one child
- * for each ACL that a parent in the subtree has.
+ * Throws if a guard or an ACL would stop deletions in a subtree halfway. `samples` has one of the
+ * znodes for each ACL that their parents have.
  */
 export async function checkDeletions(
   tree: TreeClient,
   root: string,
-  samples: Iterable<string>,
+  samples: readonly string[],
   { signal }: StepOptions,
 ): Promise<void> {
   const [guard] = overlapping(guardsOf(tree, await tree.announcement()), root);
   if (guard !== undefined) throw guardedError(guard);
-  await new PhaseRunner({ signal }, 'compare', null).each([root, ...samples], async (path) => {
+  await new PhaseRunner({ signal }, 'compare', null).each(samples, async (path) => {
     const parent = await unless(tree.getAcl(parentPath(path)), 'noAuth', 'noNode');
     if (parent !== null && isOpenFor(parent.acl, Perm.delete)) return;
     // The second deletion cannot succeed.

@@ -60,6 +60,12 @@ export function protocolTree(
     requestBytesMax,
     requestTimeoutMs: session.timeoutMs ?? Number.POSITIVE_INFINITY,
     sync: () => tree.run('sync', Op.sync, { path: '/' }),
+    async stat(path) {
+      // One kind of session answers null for a missing znode, and the other rejects.
+      type Reply = RecordOf<'ExistsResponse'> | null;
+      const request = tree.call<Reply>('read', Op.exists, { path, watch: false });
+      return (await unless(request, 'noNode'))?.stat ?? null;
+    },
     getData: (path) =>
       tree.call<RecordOf<'GetDataResponse'>>('read', Op.getData, { path, watch: false }),
     async getChildren(path) {
@@ -173,6 +179,8 @@ function aclRecords(acl: AclList): RecordOf<'ACL'>[] {
 /** To require version -1, one operation writes the znode, and the next requires version 0. */
 function multiOps(change: PlannedChange, path: string): MultiOp[] {
   if (isRecreation(change)) return [multiOp({ kind: 'delete', path }, path), multiOp(change, path)];
+  if (change.kind === 'prune')
+    return [checkZxidsOp(change, path), multiOp({ kind: 'delete', path }, path)];
   if (!expectsMinusOne(change)) return [multiOp(change, path)];
   const written = { path, version: 0 };
   if (change.kind !== 'set') {
@@ -207,6 +215,27 @@ function multiOp(change: PlannedChange, path: string): MultiOp {
     default:
       return { type: Op.guard, request: { path, label: null, action: GuardAction.check } };
   }
+}
+
+/** The server does not compare a field that is -1. */
+function checkZxidsOp(
+  { czxid, mzxid, pzxid }: Extract<PlannedChange, { kind: 'prune' }>,
+  path: string,
+): MultiOp {
+  const stat = {
+    czxid,
+    mzxid,
+    ctime: -1,
+    mtime: -1,
+    version: -1,
+    cversion: -1,
+    aversion: -1,
+    ephemeralOwner: -1n,
+    dataLength: -1,
+    numChildren: -1,
+    pzxid,
+  };
+  return { type: Op.checkStat, request: { path, version: ANY_VERSION, stat } };
 }
 
 function setExactOp(

@@ -58,6 +58,11 @@ export type PlannedChange =
   | { readonly kind: 'raise'; readonly path: string; readonly exact: ExactFields }
   /** Without a version, it is unconditional. */
   | { readonly kind: 'delete'; readonly path: string; readonly version?: number | undefined }
+  /**
+   * A delete that needs `checkStat`, and fails with `badVersion` unless the znode has these zxids.
+   * A version would also match a new znode at the same path.
+   */
+  | ({ readonly kind: 'prune'; readonly path: string } & Pick<Stat, 'czxid' | 'mzxid' | 'pzxid'>)
   /** Fails unless this session holds the guard of the path. */
   | { readonly kind: 'check the guard of'; readonly path: string };
 
@@ -76,6 +81,8 @@ export interface TreeClient {
   /** Infinity if a request may wait forever. */
   readonly requestTimeoutMs: number;
   sync(): Promise<void>;
+  /** Null if the znode does not exist. */
+  stat(path: string): Promise<Stat | null>;
   getData(path: string): Promise<{ readonly data: Data; readonly stat: Stat }>;
   getChildren(path: string): Promise<{ readonly children: readonly string[]; readonly stat: Stat }>;
   getAcl(path: string): Promise<{ readonly acl: AclList; readonly stat: Stat }>;
@@ -124,7 +131,8 @@ export function isRecreation(change: PlannedChange): boolean {
 export function requestBytes({ chroot }: TreeClient, changes: readonly PlannedChange[]): number {
   let bytes = 0;
   for (const change of changes) {
-    const operations = expectsMinusOne(change) || isRecreation(change) ? 2 : 1;
+    const operations =
+      expectsMinusOne(change) || isRecreation(change) || change.kind === 'prune' ? 2 : 1;
     bytes += operations * (OVERHEAD_BYTES + Buffer.byteLength(chroot + change.path));
     if (change.kind === 'set' || change.kind === 'create') bytes += change.data?.length ?? 0;
     if (change.kind !== 'create') continue;

@@ -184,6 +184,11 @@ export const SERVER_ROWS: readonly SweepRow[] = [
   row('rm', 'a subtree', onApp(['-r', '/app']), { whole: /./ }),
   row('rm', 'a read-only leaf', undeletableLeaf, { whole: /./ }),
   row('rm', 'several transactions', longNames),
+  row(
+    'find',
+    'old znodes',
+    onApp(['/app/queue', '--older-than', '0', '--delete', '--yes', '--max-request-bytes', '400']),
+  ),
   row('create', 'with parents', onApp(['-p', '/a/b/c', PASSWORD])),
   row('create', 'with parents and no data', onApp(['-p', '/a/b/c'])),
   row('create', 'sequential', onApp(['-s', '/app/queue/n-', 'data']), { kind: 'once' }),

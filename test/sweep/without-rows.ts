@@ -2,7 +2,7 @@
 export const REASONS: Readonly<Record<string, readonly string[]>> = {
   'changes nothing': [
     ...'status explain wait safe-to-stop top members preflight log config version'.split(' '),
-    ...'ls get exists stat watch tree find du diff completion'.split(' '),
+    ...'ls get exists stat watch tree du diff completion'.split(' '),
     ...['sessions list', 'archive list', 'archive verify'],
     ...['tenants show', 'tenants suggest', 'tenants check', 'tenants digest'],
   ],

@@ -7,10 +7,11 @@ import { aclOption, digestOption } from '../znodes/acl.ts';
 import { memoryUsage } from '../znodes/memory-usage.ts';
 import { exists, get, list, showStat } from '../znodes/read.ts';
 import { znodeAction } from '../znodes/run.ts';
-import { dataUsage, find, tree } from '../znodes/subtree.ts';
+import { dataUsage, tree } from '../znodes/subtree.ts';
 import { positionParser, watchChanges } from '../znodes/watch-changes.ts';
 import { create, remove, set } from '../znodes/write.ts';
 import { USUAL_EXIT_CODES } from './exit-codes-help.ts';
+import { registerFind } from './find.ts';
 
 const EXISTS_HELP = `
 Prints nothing without --json.
@@ -136,16 +137,7 @@ function registerTraversals(program: Command, context: CommandContext): void {
     .addHelpText('after', examples('quoll tree /brokers --depth 2'));
   znodeAction(treeCommand, context, tree);
 
-  const findCommand = program
-    .command('find [path]')
-    .description('print the paths of znodes that match all conditions')
-    .addOption(depth())
-    .option('--name <pattern>', 'the name matches; * and ? are wildcards')
-    .option('--contains <text>', 'the data contains this text')
-    .option('--min-bytes <n>', 'the data has at least this size', integerParser(0))
-    .option('--ephemeral', 'the znode is ephemeral')
-    .addHelpText('after', examples("quoll find /app --name '*lock-*' --ephemeral"));
-  znodeAction(findCommand, context, find);
+  registerFind(program, context, depth());
 
   const duCommand = program
     .command('du [path]')

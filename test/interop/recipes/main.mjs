@@ -3,6 +3,8 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { join } from 'node:path';
+import { createInterface } from 'node:readline';
+import { quollBinary } from '../../lib/commands.mjs';
 import { projectRoot } from '../../lib/servers.mjs';
 import { check, eventually, runAll } from '../lib/checks.mjs';
 
@@ -152,6 +154,40 @@ const meeting = () => {
 };
 
 excludes('Mutex and InterProcessMutex', 'curator', ['lock', 'lock'], [mutex(), mutex()]);
+check('Mutex and InterProcessMutex while find --delete prunes their directory', async (parent) => {
+  const zk = await quoll.connect(server);
+  await zk.createRecursive(`${parent}/lock`);
+  const stdio = ['pipe', 'pipe', 'ignore'];
+  const shell = spawn(process.execPath, [quollBinary, 'shell', '--server', server], { stdio });
+  const prune = () =>
+    shell.stdin.write(`find ${parent} -d 2 --name lock --older-than 0 --delete --yes --json\n`);
+  let runs = 0;
+  const results = createInterface({ input: shell.stdout }).on('line', (line) => {
+    if (!line.includes('"deleted"')) return;
+    runs += 1;
+    prune();
+  });
+  // A lock's directory is empty only between its holders, so this contender lets a whole run pass.
+  const pausing = async (own, root) => {
+    const before = runs;
+    await eventually('a run of find', () => runs > before + 1, 60_000, 1);
+    await mutex()(own, root);
+  };
+  try {
+    prune();
+    await eventually(
+      'the first deletion',
+      async () => !(await zk.exists(`${parent}/lock`)),
+      60_000,
+    );
+    const number = await together(`${parent}/app`, 'curator', ['lock'], [pausing, pausing]);
+    if (number !== 3 * rounds) throw new Error(`the number is ${number}`);
+  } finally {
+    results.close();
+    shell.stdin.end();
+    await zk.close();
+  }
+});
 excludes('Mutex and kazoo’s Lock', 'kazoo', ['lock', 'lock'], [mutex('kazoo'), mutex('kazoo')]);
 excludes(
   'Mutex with its own names and a kazoo Lock that looks for them',

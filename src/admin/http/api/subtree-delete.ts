@@ -42,7 +42,7 @@ export async function deleteRecursively(
   checkWritable(job.tree, path);
   await checkDeletable(job.tree, path);
   const { pathBytes, samples, ...counted } = await count(view, path);
-  await checkDeletions(job.tree, path, samples.values(), job.options);
+  await checkDeletions(job.tree, path, [path, ...samples.values()], job.options);
   if (confirmed === null) return counted;
   if (counted.znodes > confirmed) {
     const message = `${path} now has ${counted.znodes} znodes instead of ${confirmed}; nothing was deleted`;

@@ -1,0 +1,117 @@
+import { PassThrough } from 'node:stream';
+import { afterAll, describe, expect, it, onTestFinished, vi } from 'vitest';
+import { connect } from '../../entry/client.ts';
+import { startServer } from '../../entry/testing.ts';
+import { Perm } from '../../protocol/constants.ts';
+import { runWithStdio } from '../stdio.test-helper.ts';
+import { Kept } from '../terminal.test-helper.ts';
+
+const DAY_MS = 86_400_000;
+const DELETE = '--older-than 0 --delete';
+const allBut = (perm: number) => [{ scheme: 'world', id: 'anyone', perms: Perm.all & ~perm }];
+
+describe.each([true, false])('with keeperExtensions=%s', async (hasCheckStat) => {
+  const server = await startServer({ config: { 'quoll.keeperExtensions': hasCheckStat } });
+  const zk = await connect(server.connectString);
+  afterAll(() => zk.close().then(() => server.close()));
+  const find = (line: string, streams = {}, chroot = '') =>
+    runWithStdio(['find', ...line.split(' '), '--server', server.connectString + chroot], streams);
+  const paths = async (line: string) => (await find(line)).out.split('\n').slice(0, -1);
+  const create = async (...all: string[]) => {
+    for (const path of all) await zk.createRecursive(path);
+  };
+
+  it('finds znodes by the age of their mtime, and childless ones', async () => {
+    await create('/age/old/leaf', '/age/rewritten');
+    const { mtime } = (await zk.getData('/age/rewritten')).stat;
+    const rewrite = async () => (await zk.setData('/age/rewritten', '')).mtime;
+    await expect.poll(rewrite).toBeGreaterThan(mtime);
+    expect(await paths('/age --older-than 90d')).toEqual([]);
+    expect(await paths('/age --childless')).toEqual(['/age/old/leaf', '/age/rewritten']);
+    const now = vi.spyOn(Date, 'now').mockReturnValue(mtime + 90 * DAY_MS);
+    onTestFinished(() => now.mockRestore());
+    expect(await paths('/age --older-than 90d')).toEqual(['/age', '/age/old', '/age/old/leaf']);
+    expect(await paths('/age --older-than 90d --delete -n -d 2')).toEqual(['/age/old/leaf']);
+  });
+
+  it('deletes only what was childless, within the depth, and no ephemeral', async () => {
+    await create('/d/leaf', '/d/parent/leaf');
+    await zk.create('/d/held', '', { ephemeral: true });
+    await find(`/d/leaf ${DELETE} -y`);
+    expect(await paths(`/d ${DELETE} -n`)).toEqual(['/d/leaf']);
+    expect((await find(`/d ${DELETE} -y`)).out).toContain('deleted 1 znode;');
+    expect(await paths('/d')).toEqual(['/d', '/d/held', '/d/parent', '/d/parent/leaf']);
+    await find(`/d ${DELETE} -y --depth 9`);
+    expect(await paths('/d')).toEqual(['/d', '/d/held', '/d/parent']);
+  });
+
+  it('applies the other conditions, also in a chroot', async () => {
+    await create('/root/c/job-1', '/root/c/job-2', '/root/c/other');
+    for (const name of ['job-1', 'other']) await zk.setData(`/root/c/${name}`, 'done');
+    await find(`/c ${DELETE} -y --name job-* --contains done`, {}, '/root');
+    expect((await zk.getChildren('/root/c')).sort()).toEqual(['job-2', 'other']);
+  });
+
+  it('says what it would delete, and needs a confirmation', async () => {
+    await create('/ask/a', '/ask/b\u202e', '/ask/c', '/ask/d');
+    await zk.setData('/ask/a', 'x');
+    const { code, err } = await find(`/ask ${DELETE}`, { input: 'no\n' });
+    expect(err).toMatch(/4 childless znodes .* 1 of them with data/);
+    expect(err).toContain('/ask/a, /ask/b\\u202e, /ask/c and 1 more');
+    expect(err).toMatch(/mtime of a parent.*resets its sequence counter/);
+    expect(err.includes('created again')).toBe(!hasCheckStat);
+    expect([code, (await find(`/ask ${DELETE}`)).code]).toEqual([1, 2]);
+    expect(await zk.getChildren('/ask')).toHaveLength(4);
+  });
+
+  it('skips what changes after the scan, and deletes the rest of its batch', async () => {
+    const changed = ['ephemeral', 'parent', 'recreated', 'used', 'written'];
+    const multi = zk.multi().create('/race');
+    for (const name of [...changed, 'gone', ...Array(1_200).keys()]) multi.create(`/race/${name}`);
+    await multi.commit();
+    const [input, kept] = [new PassThrough(), new Kept()];
+    const running = find(`/race ${DELETE} --json`, { input, kept });
+    await expect.poll(() => kept.err).toContain('Type "yes"');
+    await create('/race/parent/child', '/race/used/lock');
+    for (const name of ['gone', 'ephemeral', 'recreated', 'used/lock'])
+      await zk.delete(`/race/${name}`);
+    await zk.create('/race/ephemeral', '', { ephemeral: true });
+    await zk.create('/race/recreated');
+    await zk.setData('/race/written', '');
+    input.end('yes\n');
+    const { code, out } = await running;
+    expect([code, JSON.parse(out)]).toEqual([0, { path: '/race', deleted: 1_200, skipped: 6 }]);
+    expect((await zk.getChildren('/race')).sort()).toEqual(changed);
+  });
+
+  it('deletes nothing if one parent denies it, and needs no permission above the path', async () => {
+    await create('/acl/a/leaf', '/acl/z/leaf');
+    for (const path of ['/acl', '/acl/z']) await zk.setACL(path, allBut(Perm.delete));
+    const { code, err } = await find(`/acl ${DELETE} -y -d 2 --max-request-bytes 300`);
+    expect([code, err]).toEqual([1, expect.stringContaining('cannot delete /acl/z/leaf')]);
+    expect((await find(`/acl/a ${DELETE} -y`)).out).toContain('deleted 1 znode;');
+  });
+
+  it('reports an unreadable znode, and keeps it', async () => {
+    await create('/hidden/open');
+    await zk.create('/hidden/secret', '', { acl: allBut(Perm.read) });
+    expect((await find(`/hidden ${DELETE} -y`)).code).toBe(1);
+    expect(await zk.getChildren('/hidden')).toEqual(['secret']);
+  });
+
+  it.each([
+    ['/d --delete', '', 'needs --older-than'],
+    [DELETE, '', 'other than /'],
+    [`/ ${DELETE}`, '/d', 'other than /'],
+    [`/d/ ${DELETE}`, '', 'not a valid znode path'],
+    [`/zookeeper ${DELETE}`, '', 'reserved'],
+    [`/quota ${DELETE}`, '/zookeeper', 'reserved'],
+    [`/d ${DELETE} --ephemeral`, '', 'cannot be used with'],
+    [`/d ${DELETE} --contains=`, '', 'needs a text'],
+    ['/d --older-than 90 --delete', '', 'must be a duration'],
+    ['/d', '', 'need --delete'],
+  ])('refuses find %s in the chroot "%s"', async (line, chroot, reason) => {
+    const { code, err } = await find(`${line} -y`, {}, chroot);
+    expect([code === 0, err]).toEqual([false, expect.stringContaining(reason)]);
+  });
+});
