@@ -81,7 +81,7 @@ function preservingSteps(directories: readonly string[], { dataDir }: Directorie
   ];
   const mounts = directories.map((one) => `${copyOf(one)} at ${one}`).join(' and ');
   return (
-    'A pod, or a container with --rm, loses these files when it stops, so take a backup first. ' +
+    'A pod or an auto-removed container loses these files when it stops, so take a backup first. ' +
     `To keep the files, run: ${commands.join(' && ')} (the server's uid is 1000 by default). ` +
     `Then create the container again, and mount ${mounts}`
   );
