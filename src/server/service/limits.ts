@@ -66,7 +66,7 @@ export const LIMITS: Readonly<Record<LimitName, LimitRow>> = {
     subject: 'memory for the tree',
     effect: 'writes that enlarge the tree are refused',
     advice:
-      'Delete znodes ("quoll du --memory" finds the largest subtrees), or add memory and raise quoll.maxTreeBytes.',
+      'Delete znodes ("quoll du --memory" finds the largest subtrees, and "quoll find PATH --older-than 90d --delete --dry-run" old znodes), or add memory and raise quoll.maxTreeBytes.',
   },
   acls: {
     ...LASTING,
