@@ -43,6 +43,10 @@ export class FollowerRate {
     this.bytesPerMs = bytesPerMs;
   }
 
+  get isLate(): boolean {
+    return this.delayMs > CHECK_MS_MAX;
+  }
+
   get isTooSlow(): boolean {
     return this.delayMs > DELAY_MS_MAX;
   }
