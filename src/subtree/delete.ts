@@ -115,9 +115,15 @@ export async function checkDeletions(
 ): Promise<void> {
   const [guard] = overlapping(guardsOf(tree, await tree.announcement()), root);
   if (guard !== undefined) throw guardedError(guard);
+  const judged = new Set<string>();
   await new PhaseRunner({ signal }, 'compare', null).each(samples, async (path) => {
     const parent = await unless(tree.getAcl(parentPath(path)), 'noAuth', 'noNode');
     if (parent !== null && isOpenFor(parent.acl, Perm.delete)) return;
+    // Each attempt is a write to the log. Two ACLs with hidden digests may differ.
+    const isKnown = parent?.acl.every(({ id }) => !id.endsWith(':x')) === true;
+    const key = isKnown ? JSON.stringify(parent?.acl) : path;
+    if (judged.has(key)) return;
+    judged.add(key);
     // The second deletion cannot succeed.
     const deletion: PlannedChange = { kind: 'delete', path };
     await unless(tree.commit([deletion, deletion]), 'noNode', 'notEmpty');

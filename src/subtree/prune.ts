@@ -60,7 +60,10 @@ export async function prune(
       if (changes.length > 0) await tree.commit(changes);
       deleted += changes.length;
     } catch (error) {
-      if (!hasCode(error, 'badVersion', 'noNode', 'notEmpty')) throw error;
+      if (!hasCode(error, 'badVersion', 'noNode', 'notEmpty', 'noAuth')) throw error;
+      // A znode that has become unreadable has changed. Any other denial is an error.
+      const isDenied = error.code === 'noAuth' && batch.length === 1;
+      if (isDenied && (await unchanged(tree, batch)).length > 0) throw error;
       // A multi reports only its first failure, so a repeated batch could fail once for each znode.
       if (batch.length > 1)
         await new PhaseRunner({ signal: options.signal }, 'delete', null).each(batch, (leaf) =>
@@ -80,7 +83,7 @@ export async function prune(
 /** Plain deletes for the znodes that the leader still has as they were found. */
 async function unchanged(tree: TreeClient, batch: readonly Leaf[]): Promise<PlannedChange[]> {
   await tree.sync();
-  const stats = await Promise.all(batch.map(({ path }) => tree.stat(path)));
+  const stats = await Promise.all(batch.map(({ path }) => unless(tree.stat(path), 'noAuth')));
   return batch.flatMap(({ path, czxid, mzxid, pzxid }, index) => {
     const now = stats[index];
     const isSame = now?.czxid === czxid && now.mzxid === mzxid && now.pzxid === pzxid;

@@ -65,7 +65,7 @@ describe.each([true, false])('with keeperExtensions=%s', async (hasCheckStat) =>
   });
 
   it('skips what changes after the scan, and deletes the rest of its batch', async () => {
-    const changed = ['ephemeral', 'parent', 'recreated', 'used', 'written'];
+    const changed = ['ephemeral', 'parent', 'private', 'recreated', 'used', 'written'];
     const multi = zk.multi().create('/race');
     for (const name of [...changed, 'gone', ...Array(1_200).keys()]) multi.create(`/race/${name}`);
     await multi.commit();
@@ -78,9 +78,10 @@ describe.each([true, false])('with keeperExtensions=%s', async (hasCheckStat) =>
     await zk.create('/race/ephemeral', '', { ephemeral: true });
     await zk.create('/race/recreated');
     await zk.setData('/race/written', '');
+    await zk.setACL('/race/private', allBut(Perm.read));
     input.end('yes\n');
     const { code, out } = await running;
-    expect([code, JSON.parse(out)]).toEqual([0, { path: '/race', deleted: 1_200, skipped: 6 }]);
+    expect([code, JSON.parse(out)]).toEqual([0, { path: '/race', deleted: 1_200, skipped: 7 }]);
     expect((await zk.getChildren('/race')).sort()).toEqual(changed);
   });
 
@@ -89,7 +90,17 @@ describe.each([true, false])('with keeperExtensions=%s', async (hasCheckStat) =>
     for (const path of ['/acl', '/acl/z']) await zk.setACL(path, allBut(Perm.delete));
     const { code, err } = await find(`/acl ${DELETE} -y -d 2 --max-request-bytes 300`);
     expect([code, err]).toEqual([1, expect.stringContaining('cannot delete /acl/z/leaf')]);
+    expect(await paths(`/acl ${DELETE} -n -d 2`)).toEqual(['/acl/a/leaf', '/acl/z/leaf']);
     expect((await find(`/acl/a ${DELETE} -y`)).out).toContain('deleted 1 znode;');
+  });
+
+  it('tries the permission once for all parents with the same ACL', async () => {
+    const acl = [{ scheme: 'ip', id: '127.0.0.1', perms: Perm.all }];
+    for (let i = 0; i < 50; i++) await zk.createRecursive(`/jobs/${i}/result`, '', { acl });
+    const zxid = async () => (await zk.setData('/jobs', '')).mzxid;
+    const before = await zxid();
+    expect(await paths(`/jobs ${DELETE} -n -d 2`)).toHaveLength(50);
+    expect((await zxid()) - before).toBeLessThan(10);
   });
 
   it('reports an unreadable znode, and keeps it', async () => {

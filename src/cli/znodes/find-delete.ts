@@ -44,8 +44,8 @@ export async function findAndDelete(run: Run, args: FindDeleteArguments): Promis
   const { leaves, withData } = await withSteps((steps) =>
     scan(znodeRun, { ...args, depth, childless: true }, steps),
   );
-  const plan = await withSteps((steps) => planPrune(tree, path, leaves, steps));
   if (args.dryRun) await printPaths(run, leaves);
+  const plan = await withSteps((steps) => planPrune(tree, path, leaves, steps));
   if (leaves.length > 0) terminal.err(summaryOf(plan, withData, before));
   if (args.dryRun) return terminal.err(`would delete ${count(leaves.length, 'znode')}\n`);
   if (leaves.length > 0 && !args.yes)

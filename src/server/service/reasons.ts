@@ -718,7 +718,7 @@ export const REASONS: Readonly<Record<ReasonCode, ReasonRow>> = {
   'large-reply': {
     ...NOTE,
     message: 'a reply in the last five minutes was near or above the size that clients accept',
-    advice: FIND_PATH,
+    advice: `${FIND_PATH} "quoll find PATH --older-than 90d --delete --dry-run" lists its old children.`,
   },
   'large-request': {
     ...NOTE,
