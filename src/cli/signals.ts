@@ -95,8 +95,14 @@ export function abortable<T>(work: (signal: AbortSignal) => Promise<T>): Promise
 /** Like `abortable`, but the signal also stops the calling script, even if `work` completes. */
 export function interruptible<T>(work: (signal: AbortSignal) => Promise<T>): Promise<T> {
   return withSignals(STOP_SIGNALS, noteSignal, () =>
-    // A signal may arrive together with the last reply.
-    abortable((signal) => work(signal).finally(deliverSignals)),
+    abortable(async (signal) => {
+      try {
+        return await work(signal);
+      } finally {
+        // A signal may arrive together with the last reply.
+        await deliverSignals();
+      }
+    }),
   );
 }
 

@@ -10,7 +10,7 @@ import {
 } from '../protocol/exact.ts';
 import type { Body } from '../protocol/frames.ts';
 import type { MultiOp, MultiResult } from '../protocol/multi.ts';
-import type { RecordOf } from '../protocol/records.ts';
+import type { RecordOf, Stat } from '../protocol/records.ts';
 import type { AclList } from './acl.ts';
 import { requestError, SubtreeError, unless } from './errors.ts';
 import { aclOfRecords, exactZnode, LISTING_FLAGS, ListingCollector } from './listing.ts';
@@ -60,12 +60,7 @@ export function protocolTree(
     requestBytesMax,
     requestTimeoutMs: session.timeoutMs ?? Number.POSITIVE_INFINITY,
     sync: () => tree.run('sync', Op.sync, { path: '/' }),
-    async stat(path) {
-      // One kind of session answers null for a missing znode, and the other rejects.
-      type Reply = RecordOf<'ExistsResponse'> | null;
-      const request = tree.call<Reply>('read', Op.exists, { path, watch: false });
-      return (await unless(request, 'noNode'))?.stat ?? null;
-    },
+    stat: (path) => tree.stat(path),
     getData: (path) =>
       tree.call<RecordOf<'GetDataResponse'>>('read', Op.getData, { path, watch: false }),
     async getChildren(path) {
@@ -118,6 +113,13 @@ class ProtocolTree {
 
   async run(verb: string, type: number, body: PathRequest): Promise<void> {
     await this.call(verb, type, body);
+  }
+
+  async stat(path: string): Promise<Stat | null> {
+    // One kind of session answers null for a missing znode, and the other rejects.
+    type Reply = RecordOf<'ExistsResponse'> | null;
+    const request = this.call<Reply>('read', Op.exists, { path, watch: false });
+    return (await unless(request, 'noNode'))?.stat ?? null;
   }
 
   getExact(path: string, withChildren: boolean): Promise<RecordOf<'GetExactResponse'>> {

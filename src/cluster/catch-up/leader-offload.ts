@@ -15,7 +15,7 @@ const CHECK_MS_MAX = 200;
 
 /**
  * Decides when a long transfer of the log moves from the leader, whose link and CPU every write
- * needs, to a follower. The leader begins, which shows the length of the log and the rate to expect.
+ * needs, to a follower. The leader begins, which shows the backlog and the rate to expect.
  */
 export class LeaderRate {
   private first: { readonly atMs: number; readonly backlogBytes: number } | null = null;
