@@ -5,6 +5,9 @@
 [ -n "$BASH_VERSION" ] || exec bash "$0" "$@"
 set +o posix
 
+# The image's server can write the files that this script sources.
+[[ $QUOLL_IMAGE != drop-in || $EUID != 0 ]] || exec /opt/quoll/docker/entrypoint.sh --as-server "$0" "$@"
+
 # zkServer.sh and zkCli.sh both contain this function, so that a copy of either works.
 load_environment() {
   local file home

@@ -5,6 +5,9 @@
 [ -n "$BASH_VERSION" ] || exec bash "$0" "$@"
 set +o posix
 
+# The image's server can write the files that this script sources.
+[[ $QUOLL_IMAGE != drop-in || $EUID != 0 ]] || exec /opt/quoll/docker/entrypoint.sh --as-server "$0" "$@"
+
 fail() {
   echo "$1" >&2
   exit "${2:-1}"
@@ -124,6 +127,15 @@ default_log_dir() {
   fi
 }
 
+# Opens descriptor 47. Root creates a new file where another user could have put a link.
+open_pid_file() {
+  if [[ $EUID == 0 ]] && [[ $pid_file == "$data_dir"/* || ! -O $(dirname "$pid_file") ]]; then
+    rm -f "$pid_file" && set -C && exec 47>"$pid_file" && set +C && [[ -f /dev/fd/47 ]]
+  else
+    exec 47>"$pid_file"
+  fi
+}
+
 start() {
   local pid log_dir=${ZOO_LOG_DIR:-$(default_log_dir)}
   local output="$log_dir/zookeeper-$USER-server-$HOSTNAME.out"
@@ -137,7 +149,7 @@ start() {
   if [[ -n $ZOO_DATADIR_AUTOCREATE_DISABLE && ! -d $data_dir ]]; then
     start_failed "data directory $data_dir does not exist"
   fi
-  { mkdir -p "$log_dir" "$(dirname "$pid_file")" && : >>"$output" && : >"$pid_file"; } ||
+  { mkdir -p "$log_dir" "$(dirname "$pid_file")" && : >>"$output" && open_pid_file; } ||
     start_failed 'set ZOO_LOG_DIR and ZOOPIDFILE to writable paths'
   # The owner of dataDir must be able to start the server after root has.
   if [[ $EUID == 0 && $pid_file == "$data_dir"/* ]]; then
@@ -146,9 +158,9 @@ start() {
   # Job control gives the server its own process group, which Ctrl-C in the caller does not reach.
   # Unlike Java, Node.js does not keep ignoring SIGINT in the background.
   set -m
-  nohup "${serve[@]}" >>"$output" 2>&1 </dev/null &
+  nohup "${serve[@]}" >>"$output" 2>&1 </dev/null 47>&- &
   set +m
-  printf %s $! >"$pid_file"
+  printf %s $! >&47
   sleep 1
   if ! kill -0 $! 2>/dev/null; then
     rm -f "$pid_file"

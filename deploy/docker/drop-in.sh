@@ -2,6 +2,10 @@
 
 SERVER_UID=1000
 
+is_drop_in_root() {
+  [[ $QUOLL_IMAGE == drop-in && $EUID == 0 ]]
+}
+
 # give_to_server DIRECTORY [FIND_OPTION...]: changes the owner of root's files on a volume.
 give_to_server() {
   local directory
@@ -9,7 +13,7 @@ give_to_server() {
   directory=$(realpath -m -s -- "$1")
   # The server can create links on its volumes, so none may decide what root changes.
   [[ $directory == "$(realpath -m -- "$1")" && ! $directory/ =~ ^/(dev|proc|sys)/ ]] || return 0
-  [[ ! -e $directory ]] || is_mounted "$directory" || return 0
+  is_mounted "$directory" || return 0
   # NFS and shared folders may refuse, and be writable all the same.
   # -execdir rejects a PATH with a relative entry, which a derived image may have.
   {
@@ -18,12 +22,14 @@ give_to_server() {
   } 2>/dev/null || echo "warning: cannot give root's files in $directory to uid $SERVER_UID" >&2
 }
 
-# Succeeds for a file from a mount or a derived image. A generated zoo.cfg belongs to the server,
-# which could have put any directory into it.
+# Succeeds for a file that the server cannot have written. Any other could name any directory.
 is_provided() {
   [[ -f $1 ]] || return 1
-  # The files of a ConfigMap are links.
-  if [[ -L $1 ]]; then is_mounted "${1%/*}"; else [[ -O $1 ]] || is_mounted "$1"; fi
+  # The files of a ConfigMap are root's links.
+  [[ ! -L $1 || $(stat -c %u -- "$1") == 0 ]] || return 1
+  # Unless the mount is read-only, a file's owner can change its mode.
+  [[ -O $1 || $(findmnt -n -o VFS-OPTIONS -T "$1" | tail -n 1) == ro* ]] || return 1
+  (exec_as_server test ! -w "$1") 2>/dev/null
 }
 
 give_directories_to_server() {
@@ -34,7 +40,9 @@ give_directories_to_server() {
     config=$(print_config)
   fi
   [[ -e $file ]] || give_to_server "$ZOO_CONF_DIR" -maxdepth 0
-  printf '%s\n' "$ZOO_DATA_DIR" "$ZOO_LOG_DIR" \
+  # A directory that already has logs may be the host's /var/log.
+  give_to_server "$ZOO_LOG_DIR" -maxdepth 0 -empty
+  printf '%s\n' "$ZOO_DATA_DIR" \
     "$(configured_value dataDir <<<"$config")" "$(configured_value dataLogDir <<<"$config")" |
     sort -u | while IFS= read -r directory; do give_to_server "$directory"; done
 }

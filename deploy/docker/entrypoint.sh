@@ -30,10 +30,18 @@ image= jaas=
 id_variable=ZOO_MY_ID
 
 # The rename keeps an interrupted start from leaving a partial file, which later starts would keep.
+# The exclusive creation keeps root from writing through a link that the server has left.
 write_file() {
   local directory=${1%/*}
-  { mkdir -p "$directory" && printf '%s\n' "$2" >"$1.tmp" && sync "$1.tmp" && mv "$1.tmp" "$1"; } ||
-    fail "cannot write $1; $(permission_advice "$directory")"
+  {
+    mkdir -p "$directory" && rm -f "$1.tmp" &&
+      printf '%s\n' "$2" | dd of="$1.tmp" conv=excl,fsync status=none && mv -T "$1.tmp" "$1"
+  } || fail "cannot write $1; $(permission_advice "$directory")"
+  # A wrapper such as "sh -c" may go on to start the server, which needs its configuration.
+  if is_drop_in_root && [[ $directory == "$ZOO_CONF_DIR" ]]; then
+    chown -h $SERVER_UID "$1" || true
+    [[ $1 != */zoo.cfg ]] || give_to_server "$directory" -maxdepth 0
+  fi
 }
 
 print_list() {
@@ -88,7 +96,14 @@ starts_server() {
   esac
 }
 
-if [[ $QUOLL_IMAGE == drop-in && $EUID == 0 ]] && starts_server "$@"; then
+# zkServer.sh and zkCli.sh pass this when root runs them in the drop-in image.
+if [[ $1 == --as-server ]]; then
+  shift
+  if starts_server "$@"; then (translate_variables; give_directories_to_server); fi
+  exec_as_server bash "$@"
+fi
+
+if is_drop_in_root && starts_server "$@"; then
   # The subshell leaves the variables unchanged for the second run of this script.
   (translate_variables; give_directories_to_server)
   exec_as_server "$here/entrypoint.sh" "$@"

@@ -51,8 +51,11 @@ configured_value() {
 
 permission_advice() {
   printf %s "make $1 writable by uid $UID"
-  [[ $QUOLL_IMAGE == drop-in ]] ||
+  if [[ $(stat -L -c %g%A -- "$1" 2>/dev/null) == 0d???rw* && " $(id -G) " != *' 0 '* ]]; then
+    printf %s ", or run the container with --group-add 0"
+  elif [[ $QUOLL_IMAGE != drop-in ]]; then
     printf %s ", or use the drop-in image (--target drop-in, or the tag VERSION-drop-in), which takes ownership of root's directories"
+  fi
 }
 
 # Only a warning, because the server's arguments can name other directories.

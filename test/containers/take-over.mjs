@@ -25,22 +25,13 @@ const healthy = () =>
   until('the ensemble is healthy', () => onServer('zk1', STATUS).catch(() => ''));
 let writer;
 
-/** Each server has another layout, and the changes to the script that the page gives for it. */
+/** Each server has another layout. */
 const LAYOUTS = {
-  zk1: { setUp: '', move },
-  zk2: {
-    setUp: `echo dataLogDir=/var/lib/zookeeper/log >>zoo.cfg
+  zk1: '',
+  zk2: `echo dataLogDir=/var/lib/zookeeper/log >>zoo.cfg
       echo 'Server { org.apache.zookeeper.server.auth.DigestLoginModule required user_a="b"; };' >jaas
       echo JAVA_OPTS=-Djava.security.auth.login.config=$PWD/jaas >>environment`,
-    move: move.replace(
-      'sync',
-      'mkdir /var/lib/quoll/log; mv $data/log/quoll /var/lib/quoll/log; sync',
-    ),
-  },
-  zk3: {
-    setUp: 'install -d -o zookeeper /srv/log; echo dataLogDir=/srv/log >>zoo.cfg',
-    move: move.replace('quoll: ', 'quoll: /srv/log '),
-  },
+  zk3: 'install -d -o zookeeper /srv/log; echo dataLogDir=/srv/log >>zoo.cfg',
 };
 
 async function assertNothingIsLost() {
@@ -55,7 +46,7 @@ const steps = {
       const script = `cd /etc/zookeeper/conf; echo ${i + 1} >myid
         sed -i 's|^dataDir=.*|dataDir=/var/lib/zookeeper|' zoo.cfg
         printf '%s\\n' ${lines.join(' ')} >>zoo.cfg
-        ${LAYOUTS[host].setUp}
+        ${LAYOUTS[host]}
         echo 'APT::Get::Assume-Yes "true";' >/etc/apt/apt.conf.d/answer
         systemctl enable zookeeper; systemctl start zookeeper`;
       await onServer(host, script);
@@ -84,7 +75,7 @@ const steps = {
 
   async 'each server moves to its own directories'() {
     for (const host of hosts) {
-      await onServer(host, LAYOUTS[host].move);
+      await onServer(host, move);
       await assertNothingIsLost();
     }
     await healthy();

@@ -73,9 +73,14 @@ export async function zkServer() {
   });
   assert.match(await script('print-cmd'), /quoll.cjs serve .*zk\\ server\/zoo.cfg/);
   mkdirSync(`${root}/data`, { recursive: true });
-  if (process.getuid() === 0) chownSync(`${root}/data`, 1_234, 1_234);
+  writeFileSync(`${root}/target`, 'kept');
+  if (process.getuid() === 0) {
+    chownSync(`${root}/data`, 1_234, 1_234);
+    symlinkSync(`${root}/target`, pidFile);
+  }
   try {
     assert.equal(await script('start'), 'Starting zookeeper ... STARTED\n');
+    assert.equal(readFileSync(`${root}/target`, 'utf8'), 'kept');
     assert.equal(statSync(pidFile).uid, statSync(`${root}/data`).uid);
     await assert.rejects(script('start'), { code: 1, stdout: /already running as process \d+/ });
     await assert.rejects(script('restart', 'bad.cfg'), { stdout: '', stderr: /tickTime/ });

@@ -1,0 +1,99 @@
+// What root does with files that the server's user can change. Needs root.
+import assert from 'node:assert/strict';
+import { blocksOf } from '../lib/manual.mjs';
+import { imageEnv } from './container.mjs';
+import { deployPath, makeDirectory, run } from './programs.mjs';
+
+const START = 'entrypoint.sh zkServer.sh start-foreground >&2';
+
+async function inImage(script, env = {}) {
+  const unshare = ['unshare', '--mount', '--pid', '--net', '--fork', 'bash'];
+  const args = [`${import.meta.dirname}/image-root.sh`, makeDirectory('root'), deployPath('.')];
+  const variables = { ...imageEnv, QUOLL_IMAGE: 'drop-in', ...env };
+  return (await run([...unshare, ...args, script], variables)).trim();
+}
+
+export async function scriptsDropRoot() {
+  for (const command of ['zkServer.sh status', 'sh /opt/quoll/bin/zkCli.sh ls /']) {
+    const script = `${START}; echo 'id -u' >/conf/java.env; ${command}`;
+    assert.match(await inImage(script), /^1000\n\S+ as 1000$/);
+    assert.match(await inImage(script, { QUOLL_IMAGE: 'default' }), /^0\n\S+ as 0$/);
+  }
+}
+
+export async function wrappedStart() {
+  const bitnami = {
+    ZOO_SERVER_ID: '2',
+    ZOO_SERVERS: 'a:2888:3888,b:2888:3888',
+    ZOO_ENABLE_AUTH: 'yes',
+    ZOO_SERVER_USERS: 'user',
+    ZOO_SERVER_PASSWORDS_FILE: '/password',
+  };
+  for (const [data, env] of [
+    ['/data /datalog', {}],
+    ['/bitnami/zookeeper/data', bitnami],
+    ['/var/lib/zookeeper/{data,log}', { ZOOKEEPER_CLIENT_PORT: '2181', ZOOKEEPER_SERVER_ID: '2' }],
+  ]) {
+    const script = `volume /conf ${data}; echo secret >/password
+      entrypoint.sh sh -c 'zkServer.sh start-foreground'; find /conf ${data} ! -uid 1000`;
+    assert.equal(await inImage(script, env), 'serve as 1000');
+  }
+}
+
+export async function untrustedConfig() {
+  for (const [change, owner] of [
+    ['true', '1000'],
+    ['mv zoo.cfg real; ln -s real zoo.cfg', '1000'],
+    ['chown 1000 zoo.cfg; mount --bind -o ro zoo.cfg zoo.cfg', '1000'],
+    ['chown 1000 zoo.cfg; chmod 444 zoo.cfg', '0'],
+    ['chmod 666 zoo.cfg', '0'],
+    ['mv zoo.cfg real; ln -s real zoo.cfg; chown -h 1000 zoo.cfg', '0'],
+  ]) {
+    const script = `volume /conf /mnt; cd /conf; echo dataLogDir=/mnt >zoo.cfg; ${change}`;
+    assert.equal(await inImage(`${script}; ${START}; owners /mnt`), owner, change);
+  }
+  const env = { ZOO_DATA_LOG_DIR: '/opt/quoll/libexec' };
+  assert.equal(await inImage(`${START}; ls /opt/quoll`, env), 'bin\ndocker');
+}
+
+export async function hostLogs() {
+  assert.equal(await inImage(`volume /logs; ${START}; owners /logs`), '1000');
+  assert.equal(await inImage(`volume /logs; : >/logs/a; ${START}; owners /logs{,/a}`), '0 0');
+}
+
+export async function linkedId() {
+  const script = `echo kept >/file; ln -s /file /data/myid.tmp; ln -s /mnt /data/myid
+    entrypoint.sh cat /file /data/myid; ls /mnt`;
+  assert.equal(await inImage(script), 'kept\n1');
+}
+
+export async function groupAdvice() {
+  for (const [data, env] of [
+    ['/bitnami/zookeeper/data', { ALLOW_ANONYMOUS_LOGIN: 'yes' }],
+    ['/var/lib/zookeeper/data', { ZOOKEEPER_CLIENT_PORT: '2181' }],
+  ]) {
+    const enter = (user) =>
+      inImage(`mount --bind ${data} ${data}; ${user} ${START}`, { ...env, QUOLL_IMAGE: 'default' });
+    for (const user of ['as 1001', 'chmod 777 /conf; as 1001'])
+      await assert.rejects(enter(user), { code: 2, stderr: /--group-add 0/ });
+    await enter('setpriv --reuid=1001 --regid=1001 --groups=0');
+  }
+}
+
+export async function movedData() {
+  const [, , block] = blocksOf('docs/migrating/from-zookeeper.md', "Replace Debian's package");
+  const old = '/var/lib/zookeeper';
+  const move = (log, change = '') =>
+    inImage(`systemctl() { echo "$1"; }; quoll() { :; }; runuser() { as 1001 "\${@:4}"; }
+      mkdir -p /etc/zookeeper/conf /{etc,var/lib}/quoll ${old}/quoll ${log || old}/quoll/log
+      cd /etc/zookeeper/conf; echo 7 >myid; ln -s $PWD/myid ${old}
+      printf '%s\\n' dataDir=${old} '${log && `dataLogDir = ${log} `}' >zoo.cfg
+      ${change}
+      ${block}
+      rm -r ${old}; . /etc/quoll/zoo.cfg
+      cat $dataDir/myid; owners \${dataLogDir:-$dataDir}/quoll/log`);
+  for (const log of ['', `${old}/`, `${old}/log`, `${old}-log`, '/var/log/zookeeper', '/srv/log'])
+    assert.equal(await move(log), 'stop\nenable\n7\n1000', log);
+  await assert.rejects(move('/srv/log', 'rm -r /srv/log'), { stdout: 'Check dataLogDir\n' });
+  await assert.rejects(move('', 'chmod 600 myid'), { stdout: '', stderr: /Permission denied/ });
+}
