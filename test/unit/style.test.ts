@@ -120,7 +120,8 @@ function longFunctions(source: Source): string[] {
       /^( *)(?:export |private |static |async |\*|get |set |override )*(?:function |[\w#]+\().*\{$/;
     const match = opens.exec(line);
     if (match === null || /^ *(if|for|while|switch|catch|describe|it|class)\b/.test(line)) return;
-    const end = source.lines.indexOf(`${match[1]}}`, start);
+    const ends = [`${match[1]}}`, `${match[1]}},`];
+    const end = source.lines.findIndex((one, i) => i > start && ends.includes(one));
     if (end - start > FUNCTION_LINES_MAX) found.push(`${source.name}:${start + 1}`);
   });
   return found;
