@@ -37,6 +37,11 @@ export function isReadOnly(mode: OpenMode): boolean {
   return mode === 'read' || mode === 'readDirect' || mode === 'readDevice';
 }
 
+export interface FileStatus {
+  /** It was deleted, and lives on only because it is open or mounted. */
+  readonly isUnlinked: boolean;
+}
+
 export interface DiskFile {
   readonly path: string;
   /**
@@ -63,6 +68,8 @@ export interface DiskFile {
   /** Everything written so far is on the device. A failure is final: never call it again. */
   sync(): Promise<void>;
   size(): Promise<number>;
+  /** Needs no access to `path`. Absent on a disk without such metadata. */
+  status?(): Promise<FileStatus>;
   /** False once `path` has been removed, or leads to another file than this open one. */
   isAtPath(): Promise<boolean>;
   close(): Promise<void>;

@@ -1,4 +1,4 @@
-import { DiskError } from '../io/disk.ts';
+import { DiskError, isDiskError } from '../io/disk.ts';
 import { listIfThere, removeIfThere } from './files.ts';
 import type { LogWriter } from './log.ts';
 import type { StorageParts } from './parts.ts';
@@ -13,7 +13,7 @@ import type { SliceSource } from './types.ts';
  * - `new`: a directory of this process's user, with nothing but an empty `snapshots`.
  * - `occupied`: a directory with other files, such as those of a restore in progress.
  * - `missing`: no `snapshots` directory of this user.
- * - `no-data-dir`: not even dataDir.
+ * - `no-data-dir`: not even a dataDir that this user may enter.
  */
 export type SnapshotPlace = 'original' | 'new' | 'occupied' | 'missing' | 'no-data-dir';
 
@@ -51,6 +51,16 @@ export class LastSnapshotFile {
   }
 
   async inspect(): Promise<SnapshotPlace> {
+    try {
+      return await this.inspectPaths();
+    } catch (error) {
+      if (!isDiskError(error, 'OTHER')) throw error;
+      this.saved = null;
+      return 'no-data-dir';
+    }
+  }
+
+  private async inspectPaths(): Promise<SnapshotPlace> {
     const { plainDisk: disk, paths, superblock } = this.parts;
     const { saved } = this;
     if (saved !== null && !(await this.isAtPath(saved))) this.saved = null;

@@ -41,13 +41,19 @@ export class MissingDirectoryWaiter {
     throw new DiskError('ENOENT', this.directory, message);
   }
 
+  /** Throws ENOENT instead of the EACCES from a directory that root has recreated meanwhile. */
+  async rethrow(error: unknown): Promise<never> {
+    if (isDiskError(error, 'OTHER')) await this.requireInPlace();
+    throw error;
+  }
+
   /** Runs `work`, which must be repeatable, once the directories are in place. */
   async run<T>(work: () => Promise<T>): Promise<T> {
     for (let attempts = 0; ; ) {
       try {
         await this.requireInPlace();
         attempts++;
-        return await work();
+        return await work().catch((error: unknown) => this.rethrow(error));
       } catch (error) {
         if (!isDiskError(error, 'ENOENT') || attempts >= FAILURES_IN_PLACE_MAX) throw error;
         if (!(await this.reportAndWait())) throw error;

@@ -1,3 +1,4 @@
+import { isDiskError } from '../io/disk.ts';
 import { listIfThere } from './files.ts';
 import { LastSnapshotFile } from './last-snapshot-file.ts';
 import type { LogWriter } from './log.ts';
@@ -11,6 +12,8 @@ import { SUPERBLOCK_COPIES, superblockName } from './superblock.ts';
 export interface DirectoryIds {
   readonly own: string | null;
   readonly log: string | null;
+  readonly dataDir: string | null;
+  readonly dataLogDir: string | null;
 }
 
 /** What the next start would lack. */
@@ -65,21 +68,23 @@ export class MissingFileRestorer {
   /** While the log is being written, it may report a segment that has only been closed. */
   async inspect(): Promise<MissingFiles> {
     const { disk, paths, superblock } = this.parts;
-    if ((await disk.idOf(paths.own)) !== this.ids.own) return this.detached([paths.own]);
+    if ((await this.currentId('own')) !== this.ids.own) return this.detached([paths.own]);
     const hasSnapshotDirectory = (await disk.idOf(paths.snapshots)) !== null;
     if (!hasSnapshotDirectory && this.snapshots.newestSlot > 0)
       return this.detached([paths.snapshots]);
 
     const superblocks = await superblock.missing();
+    if ((await this.currentId('log')) !== this.ids.log)
+      return this.detached([...superblocks, paths.log]);
     const { openSegments } = this.log;
     const open: string[] = [];
     for (const { file } of openSegments) if (!(await file.isAtPath())) open.push(file.path);
     const isActiveLost = open.length > 0 && open[0] === openSegments[0]?.file.path;
     const hasSuperblock = superblocks.length < SUPERBLOCK_COPIES;
-    const isLogElsewhere = (await disk.idOf(paths.log)) !== this.ids.log;
-    if (isLogElsewhere || (isActiveLost && !hasSuperblock)) {
-      return this.detached([...superblocks, ...(isLogElsewhere ? [paths.log] : open)]);
-    }
+    if (isActiveLost && !hasSuperblock) return this.detached([...superblocks, ...open]);
+    // The log's directory may have gone during this inspection.
+    if (open.length > 0 && (await this.currentId('log')) !== this.ids.log)
+      return this.detached([...superblocks, paths.log]);
 
     const snapshot = await this.forgetMissingSnapshots();
     const closed = await this.missingClosedSegments();
@@ -98,9 +103,27 @@ export class MissingFileRestorer {
 
   /** Whether the paths lead to the directories that were opened. `isDetached` may be seconds old. */
   async areDirectoriesInPlace(): Promise<boolean> {
-    const { disk, paths } = this.parts;
-    const [own, log] = await Promise.all([disk.idOf(paths.own), disk.idOf(paths.log)]);
+    const [own, log] = await Promise.all([this.currentId('own'), this.currentId('log')]);
     return own === this.ids.own && log === this.ids.log;
+  }
+
+  /**
+   * As `Disk.idOf`, but also null for a lost directory whose parent this process may not enter,
+   * such as one that root has recreated. It still fails if only the permissions have changed.
+   */
+  async currentId(directory: 'own' | 'log'): Promise<string | null> {
+    const { disk, paths } = this.parts;
+    try {
+      return await disk.idOf(paths[directory]);
+    } catch (error) {
+      if (!isDiskError(error, 'OTHER')) throw error;
+      const parent = directory === 'own' ? 'dataDir' : 'dataLogDir';
+      const parentId = await disk.idOf(paths[parent]).catch(() => this.ids[parent]);
+      if (this.isDetached || parentId !== this.ids[parent]) return null;
+      const active = this.isClosed ? undefined : this.log.openSegments[0];
+      if ((await active?.file.status?.())?.isUnlinked) return null;
+      throw error;
+    }
   }
 
   /** The directories in which storage creates files, and the files that a start opens to write. */

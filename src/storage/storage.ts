@@ -185,7 +185,7 @@ export class Storage {
   private historyEndSlot = 0;
   /** The log, or null until recovery has read it. */
   private opened: LogWriter | null = null;
-  private directoryIds: DirectoryIds = { own: null, log: null };
+  private directoryIds: DirectoryIds = { own: null, log: null, dataDir: null, dataLogDir: null };
   private restorer: MissingFileRestorer | null = null;
   /** Whether a superblock was still at its path when storage was closed; null until then. */
   private hadSuperblock: boolean | null = null;
@@ -219,8 +219,10 @@ export class Storage {
   /** For `openStorage`. */
   async open(): Promise<void> {
     const { disk, paths } = this;
-    const [own, log] = await Promise.all([disk.idOf(paths.own), disk.idOf(paths.log)]);
-    this.directoryIds = { own, log };
+    const [own = null, log = null, dataDir = null, dataLogDir = null] = await Promise.all(
+      [paths.own, paths.log, paths.dataDir, paths.dataLogDir].map((path) => disk.idOf(path)),
+    );
+    this.directoryIds = { own, log, dataDir, dataLogDir };
     await this.snapshots.open();
     this.historyEndSlot = historyEndSlot(this.parts, this.snapshots.list());
     const { adoption, installSlot } = this.superblock.current;
@@ -236,7 +238,8 @@ export class Storage {
    * superblocks and the active segment are gone. After `close`, only the superblocks count.
    */
   async isInPlace(): Promise<boolean> {
-    if ((await this.disk.idOf(this.paths.own)) !== this.directoryIds.own) return false;
+    const id = await (this.restorer?.currentId('own') ?? this.disk.idOf(this.paths.own));
+    if (id !== this.directoryIds.own) return false;
     if (this.hadSuperblock !== null) return this.hadSuperblock;
     if (await this.superblock.isAnyAtPath()) return true;
     // Deleted superblocks are about to be restored, and the log goes on meanwhile.
@@ -446,7 +449,7 @@ export class Storage {
       .catch(async (error: unknown) => {
         // NFS may report a full quota only at a sync, which cannot be repeated.
         if (isDiskError(error, 'ENOSPC')) await this.retention?.reclaimAll();
-        throw error;
+        return this.parts.directories.rethrow(error);
       });
     this.bytesAtSnapshot = begunAt;
     await this.retention?.purge();

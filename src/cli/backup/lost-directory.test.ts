@@ -1,5 +1,5 @@
 import { execSync } from 'node:child_process';
-import { chownSync, mkdirSync, renameSync, rmSync } from 'node:fs';
+import { chmodSync, chownSync, mkdirSync, renameSync, rmSync } from 'node:fs';
 import { beforeEach, expect, it, onTestFinished } from 'vitest';
 import { skipOnWindows } from '../../base/testing/platform.test-helper.ts';
 import { NodeDisk } from '../../io/node/disk.ts';
@@ -51,4 +51,52 @@ it("another user's directory takes no last snapshot", async ({ skip }) => {
     chownSync(path, 0, 0);
     expect(await storage.neededFiles.lastSnapshot.inspect()).toBe('new');
   }
+});
+
+it('the printed command works after root has recreated dataDir', async ({ skip }) => {
+  skip(process.geteuid?.() !== 0, 'only root can change its user');
+  const asRoot = (command: string) => {
+    process.seteuid?.(0);
+    execSync(command);
+    process.seteuid?.(1_234);
+  };
+  // Loads the command's modules, which the other user may be unable to read.
+  await runWithStdio(['status', '--help']);
+  process.seteuid?.(1_234);
+  onTestFinished(() => process.seteuid?.(0));
+  const run = await TestRun.start(['dataDir=$DIR/data']);
+  onTestFinished(() => run.end());
+  const server = ['--server', `127.0.0.1:${run.server.port}`];
+  const status = async () => (await runWithStdio(['status', ...server])).out;
+  await (await run.client()).create('/precious');
+  asRoot(`cd ${run.directory} && mv data gone && mkdir -m 700 data && rm -r gone`);
+  await expect.poll(status).toContain('"install -d');
+  asRoot(/"(install -d [^"]+)"/.exec(await status())?.[1] ?? expect.fail());
+  await expect.poll(status).toContain('is saved in');
+});
+
+it.for([
+  ['data', 'replaced', true],
+  ['log', 'replaced', true],
+  ['log', 'emptied', true],
+  ['data', 'intact', false],
+] as const)('an inaccessible %s directory that is %s', async ([name, state, isLost], { skip }) => {
+  skip(process.geteuid?.() !== 0, 'only root can change its user');
+  process.seteuid?.(1_234);
+  const top = newDirectory();
+  onTestFinished(() => rmSync(top, { recursive: true }));
+  onTestFinished(() => process.seteuid?.(0));
+  const directories = { dataDir: `${top}/data`, dataLogDir: `${top}/log` };
+  const { storage } = await recover(new NodeDisk(), directories);
+  onTestFinished(() => storage.close());
+  const path = `${top}/${name}`;
+  if (state === 'emptied') rmSync(`${path}/quoll`, { recursive: true });
+  if (state === 'replaced') renameSync(path, `${top}/gone`);
+  mkdirSync(path, { recursive: true });
+  chmodSync(path, 0);
+  onTestFinished(() => chmodSync(path, 0o700));
+  const files = storage.neededFiles;
+  if (!isLost) return expect(files.inspect()).rejects.toThrow('EACCES');
+  expect(await files.areDirectoriesInPlace()).toBe(false);
+  expect(await files.inspect()).toMatchObject({ isDetached: true });
 });

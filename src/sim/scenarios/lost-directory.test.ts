@@ -201,3 +201,20 @@ it('a shutdown with held writes saves the last snapshot', async () => {
   await bench.until(() => server.process === null, 30);
   expectAllIn(server, server.disk.paths()[0]);
 });
+
+it.each([/qlog\.tmp$/, /qsnap\.tmp$/])(
+  'a loss that denies access to %s is not fatal',
+  async (name) => {
+    const { bench, server, write } = await running(1);
+    server.disk.fault = (operation, path) => {
+      if (operation !== 'rename' || !name.test(path)) return null;
+      server.disk.loseDirectory('/data');
+      return 'OTHER';
+    };
+    server.status?.clients?.controls.requestSnapshot();
+    await write(200);
+    await bench.wait(10);
+    expect(reasonsOf(server)).toContain(LOST);
+    expect(bench.cluster.failures).toEqual([]);
+  },
+);
