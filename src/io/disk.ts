@@ -40,6 +40,8 @@ export function isReadOnly(mode: OpenMode): boolean {
 export interface FileStatus {
   /** It was deleted, and lives on only because it is open or mounted. */
   readonly isUnlinked: boolean;
+  /** Changes with a write or a change of attributes, but not with corruption on the device. */
+  readonly version: string;
 }
 
 export interface DiskFile {

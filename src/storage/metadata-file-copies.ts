@@ -33,6 +33,8 @@ interface Copy {
   readonly name: string;
   readonly id: string;
   readonly bytes: Uint8Array;
+  /** The last `FileStatus.version` at which the file had these bytes. */
+  version: string | undefined;
 }
 
 /** Keeps copies of a data directory's small files in memory. */
@@ -83,10 +85,17 @@ export class MetadataFileCopies {
   }
 
   /** An operator may have changed `myid` in place, and a new file may reuse an old one's inode. */
-  private async isEdited(path: string, { bytes }: Copy): Promise<boolean> {
+  private async isEdited(path: string, copy: Copy): Promise<boolean> {
+    const { bytes } = copy;
     try {
+      const status = await withFile(this.disk, path, async (file) => file.status?.());
+      // The content cannot tell: outside the page cache, every read returns the corrupt bytes.
+      if (status !== undefined && status.version === copy.version) return false;
       const cached = await readWhole(this.disk, path, FILE_BYTES_MAX);
-      return cached.length !== bytes.length || !equalBytes(cached, 0, bytes, 0, bytes.length);
+      if (cached.length !== bytes.length || !equalBytes(cached, 0, bytes, 0, bytes.length))
+        return true;
+      copy.version = status?.version;
+      return false;
     } catch (error) {
       return !isDiskError(error, 'EIO');
     }
@@ -104,11 +113,12 @@ export class MetadataFileCopies {
       const id = await this.disk.idOf(path);
       if (id === null || id === this.copies.get(path)?.id) return;
       await withFile(this.disk, path, async (file) => {
+        const version = (await file.status?.())?.version;
         const size = await file.size();
         if (size > FILE_BYTES_MAX) return;
         const bytes = new Uint8Array(size);
         const length = await file.read(bytes, 0);
-        this.copies.set(path, { directory, name, id, bytes: bytes.subarray(0, length) });
+        this.copies.set(path, { directory, name, id, version, bytes: bytes.subarray(0, length) });
       });
     } catch {
       // An unreadable file must not end the checks of all others. The next check tries again.

@@ -5,10 +5,11 @@ import {
   readdirSync,
   renameSync,
   rmSync,
+  utimesSync,
   writeFileSync,
 } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { beforeEach, expect, it, onTestFinished } from 'vitest';
+import { beforeEach, expect, it, onTestFinished, vi } from 'vitest';
 import { skipOnWindows } from '../base/testing/platform.test-helper.ts';
 import { NodeClock } from '../io/node/clock.ts';
 import { NodeDisk } from '../io/node/disk.ts';
@@ -128,4 +129,28 @@ it('an adoption waits for a directory that was moved away', async () => {
   const next = await open();
   expect(next.entries).toHaveLength(3);
   await next.storage.close();
+});
+
+it('wrong bytes in myid are an edit only if the file was written', async () => {
+  const { storage, files, dataDir } = await opened();
+  const path = `${dataDir}/myid`;
+  writeFileSync(path, '1');
+  utimesSync(path, 1, 1);
+  await files.inspect();
+  utimesSync(path, 2, 2);
+  expect(await files.metadataCopies.findCorrupt()).toEqual([]);
+
+  // Once the file has left the page cache, every read returns the device's bytes.
+  const open = NodeDisk.prototype.open.bind(new NodeDisk());
+  const corrupt = vi.spyOn(NodeDisk.prototype, 'open').mockImplementation(async (name, mode) => {
+    const file = await open(name, mode);
+    if (name === path) file.read = async (target) => target.fill(0x5a).length;
+    return file;
+  });
+  const found = await files.metadataCopies.findCorrupt().finally(() => corrupt.mockRestore());
+  expect(found).toMatchObject([{ path }]);
+
+  writeFileSync(path, '2');
+  expect(await files.metadataCopies.findCorrupt()).toEqual([]);
+  await storage.close();
 });
