@@ -1,5 +1,5 @@
 import { DiskError, isDiskError } from '../io/disk.ts';
-import { listIfThere, removeIfThere } from './files.ts';
+import { listIfThere, removeIfThere, type StoragePaths, withFile } from './files.ts';
 import type { LogWriter } from './log.ts';
 import type { StorageParts } from './parts.ts';
 import { type SnapshotHeader, snapshotName } from './snapshot-file.ts';
@@ -18,11 +18,13 @@ import type { SliceSource } from './types.ts';
 export type SnapshotPlace = 'original' | 'new' | 'occupied' | 'missing' | 'no-data-dir';
 
 export interface SavedSnapshot extends SnapshotHeader {
-  /** In the `snapshots` directory. */
+  readonly directory: string;
   readonly name: string;
   /** See `Disk.idOf`. */
   readonly id: string | null;
 }
+
+type Directories = Pick<StoragePaths, 'own' | 'snapshots'>;
 
 /** Recovery ignores such a name. It would take a log that ends before the snapshot for corrupt. */
 const UNLISTED_PREFIX = 'last-';
@@ -31,6 +33,11 @@ const UNLISTED_PREFIX = 'last-';
 export class LastSnapshotFile {
   /** Null if there is none, or if `inspect` has found it gone. */
   saved: SavedSnapshot | null = null;
+  /**
+   * Takes the place of `<dataDir>/quoll` if dataDir is deleted but still mounted, as in a container
+   * whose host has removed it. Nothing can be created in such a directory, or mounted on it.
+   */
+  fallback: Directories | null = null;
   private readonly parts: StorageParts;
   private readonly originalId: string | null;
   private readonly snapshots: Snapshots;
@@ -65,8 +72,10 @@ export class LastSnapshotFile {
     const { saved } = this;
     if (saved !== null && !(await this.isAtPath(saved))) this.saved = null;
     const id = await disk.idOf(paths.own);
+    this.fallback = id === null ? await this.findFallback() : null;
+    if (this.fallback !== null) return this.inspectNew(this.fallback);
     if (id === null) return (await disk.idOf(paths.dataDir)) === null ? 'no-data-dir' : 'missing';
-    if (id !== this.originalId) return this.inspectNew();
+    if (id !== this.originalId) return this.inspectNew(paths);
     if (!(await superblock.isAnyAtPath()) && (await isFormatted(disk, paths.own)))
       return 'occupied';
     return (await disk.idOf(paths.snapshots)) === null ? 'missing' : 'original';
@@ -83,6 +92,7 @@ export class LastSnapshotFile {
     isStored: boolean,
   ): Promise<void> {
     const { plainDisk: disk, paths } = this.parts;
+    const directory = (this.fallback ?? paths).snapshots;
     const isListed = place === 'original' && isStored;
     const name = (isListed ? '' : UNLISTED_PREFIX) + snapshotName(header.slot);
     const beforeNaming = async (): Promise<void> => {
@@ -93,24 +103,33 @@ export class LastSnapshotFile {
     if (isListed) await this.snapshots.write(header, source, beforeNaming);
     else {
       this.ownNames.add(name).add(`${name}.tmp`);
-      await this.snapshots.writeUnlisted(name, header, source, beforeNaming);
+      await this.snapshots.writeUnlisted(name, header, source, beforeNaming, directory);
     }
-    const id = await disk.idOf(`${paths.snapshots}/${name}`);
+    const id = await disk.idOf(`${directory}/${name}`);
     if (this.saved?.name !== name) await this.discard();
-    this.saved = id === null ? null : { ...header, name, id };
+    this.saved = id === null ? null : { ...header, directory, name, id };
   }
 
   /** Call it when other files have the data. No purge removes an unlisted snapshot. */
   async discard(): Promise<void> {
-    const { plainDisk, paths } = this.parts;
+    const { plainDisk } = this.parts;
     const { saved } = this;
     this.saved = null;
     if (saved !== null && this.ownNames.has(saved.name) && (await this.isAtPath(saved)))
-      await removeIfThere(plainDisk, `${paths.snapshots}/${saved.name}`);
+      await removeIfThere(plainDisk, `${saved.directory}/${saved.name}`);
   }
 
-  private async inspectNew(): Promise<SnapshotPlace> {
-    const { plainDisk: disk, paths } = this.parts;
+  private async findFallback(): Promise<Directories | null> {
+    const { plainDisk, paths } = this.parts;
+    const status = withFile(plainDisk, paths.dataDir, async (directory) => directory.status?.());
+    if (!(await status.catch(() => null))?.isUnlinked) return null;
+    // Several servers may share /tmp.
+    const own = `/tmp/quoll-${this.originalId?.replace(':', '-')}`;
+    return { own, snapshots: `${own}/snapshots` };
+  }
+
+  private async inspectNew(paths: Directories): Promise<SnapshotPlace> {
+    const { plainDisk: disk } = this.parts;
     if ((await disk.isOwnDirectory?.(paths.own)) === false) return 'missing';
     const entries = await listIfThere(disk, paths.own);
     if (entries.some((name) => `${paths.own}/${name}` !== paths.snapshots)) return 'occupied';
@@ -120,8 +139,7 @@ export class LastSnapshotFile {
     return names.every((name) => this.ownNames.has(name)) ? 'new' : 'occupied';
   }
 
-  private async isAtPath({ name, id }: SavedSnapshot): Promise<boolean> {
-    const { plainDisk, paths } = this.parts;
-    return (await plainDisk.idOf(`${paths.snapshots}/${name}`)) === id;
+  private async isAtPath({ directory, name, id }: SavedSnapshot): Promise<boolean> {
+    return (await this.parts.plainDisk.idOf(`${directory}/${name}`)) === id;
   }
 }

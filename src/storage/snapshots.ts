@@ -214,8 +214,9 @@ export class Snapshots {
     header: SnapshotHeader,
     source: SliceSource,
     beforeNaming: () => Promise<void>,
+    directory: string = this.options.directory,
   ): Promise<void> {
-    const { disk, directory, reserve, checksums, clusterId } = this.options;
+    const { disk, reserve, checksums, clusterId } = this.options;
     try {
       await createAtomically(disk, directory, name, async (file) => {
         await reserve.write(file, [encodeSnapshotHeader(checksums, clusterId, header)], 0);

@@ -1,5 +1,6 @@
 import { execSync } from 'node:child_process';
-import { chmodSync, chownSync, mkdirSync, renameSync, rmSync } from 'node:fs';
+import { chmodSync, chownSync, closeSync, mkdirSync, openSync, renameSync, rmSync } from 'node:fs';
+import { resolve } from 'node:path';
 import { beforeEach, expect, it, onTestFinished } from 'vitest';
 import { skipOnWindows } from '../../base/testing/platform.test-helper.ts';
 import { NodeDisk } from '../../io/node/disk.ts';
@@ -99,4 +100,27 @@ it.for([
   if (!isLost) return expect(files.inspect()).rejects.toThrow('EACCES');
   expect(await files.areDirectoriesInPlace()).toBe(false);
   expect(await files.inspect()).toMatchObject({ isDetached: true });
+});
+
+it('the printed command works if dataDir is deleted but still mounted', async ({ skip }) => {
+  skip(process.platform !== 'linux', 'it needs /proc');
+  const onHost = newDirectory();
+  const fd = openSync(onHost, 'r');
+  onTestFinished(() => closeSync(fd));
+  // Like a container's bind mount, this path leads to the directory even after its deletion.
+  const run = await TestRun.start([`dataDir=/proc/${process.pid}/fd/${fd}`]);
+  onTestFinished(() => run.end());
+  const server = ['--server', `127.0.0.1:${run.server.port}`];
+  const status = async () => (await runWithStdio(['status', ...server])).out;
+  await (await run.client()).create('/precious');
+  rmSync(onHost, { recursive: true, maxRetries: 5 });
+  await expect.poll(status).toContain('"install -d');
+  execSync(/"(install -d [^"]+)"/.exec(await status())?.[1] ?? expect.fail());
+
+  await expect.poll(status).toMatch(/is saved in.*out of the container/s);
+  const [, zxid, file] = /zxid (\w+) is saved in (.+\.qsnap)/.exec(await status()) ?? expect.fail();
+  onTestFinished(() => rmSync(resolve(file, '../..'), { recursive: true }));
+  const into = ['--into', `${run.directory}/restored`];
+  const restored = await runWithStdio(['restore', file, ...into, '--json']);
+  expect(JSON.parse(restored.out)).toMatchObject({ zxid });
 });

@@ -3,7 +3,11 @@ import { zxidText } from '../../datadir/zookeeper/format.ts';
 import { DiskError } from '../../io/disk.ts';
 import type { Replica } from '../../replica/replica.ts';
 import type { Snapshotter } from '../../replica/snapshotter.ts';
-import { adviceToRestore, adviceToSave } from '../../server/service/lost-directory-advice.ts';
+import {
+  adviceToRestore,
+  adviceToSave,
+  COPY_OUT,
+} from '../../server/service/lost-directory-advice.ts';
 import type { Condition } from '../../server/service/state.ts';
 import { pathsOf, type StoragePaths } from '../../storage/files.ts';
 import type { LastSnapshotFile, SnapshotPlace } from '../../storage/last-snapshot-file.ts';
@@ -27,7 +31,7 @@ export interface LastSnapshotSaverOptions {
 export class LastSnapshotSaver {
   private readonly options: LastSnapshotSaverOptions;
   /** Absolute, because the operator's shell has another working directory. */
-  private readonly paths: StoragePaths;
+  private readonly dataPaths: StoragePaths;
   private place: SnapshotPlace = 'missing';
   /** Null unless the last attempt has failed. */
   private retryAtMs: number | null = null;
@@ -35,7 +39,7 @@ export class LastSnapshotSaver {
   constructor(options: LastSnapshotSaverOptions) {
     const { io, dataDir } = options;
     this.options = options;
-    this.paths = pathsOf(io.absolutePath?.(dataDir) ?? dataDir);
+    this.dataPaths = pathsOf(io.absolutePath?.(dataDir) ?? dataDir);
   }
 
   /** It names no outdated file, because the operator would restore that one. */
@@ -47,7 +51,8 @@ export class LastSnapshotSaver {
       return { code, detail: 'its data is not saved yet', advice: adviceToSave(this.nextStep) };
     const { dataDir, snapshots } = this.paths;
     const detail = `its data at zxid ${zxidText(saved.zxid)} is saved in ${snapshots}/${saved.name}`;
-    return { code, detail, advice: adviceToRestore(shellWord(dataDir), serverId) };
+    const advice = adviceToRestore(shellWord(dataDir), serverId);
+    return { code, detail, advice: file.fallback === null ? advice : `${COPY_OUT} ${advice}` };
   }
 
   async inspect(): Promise<void> {
@@ -85,6 +90,10 @@ export class LastSnapshotSaver {
     }
   }
 
+  private get paths(): StoragePaths {
+    return { ...this.dataPaths, ...this.options.file.fallback };
+  }
+
   private get nextStep(): string {
     const { place, paths } = this;
     if (place === 'original' || place === 'new') {
@@ -101,6 +110,7 @@ export class LastSnapshotSaver {
         ? `create the directory ${paths.snapshots}`
         : `run "install -d -m 700 -o ${userId} ${directories.map(shellWord).join(' ')}"`;
     const clear = place === 'occupied' ? `move ${paths.own}, which has other files, away and ` : '';
-    return `${clear}${create} on its machine, so that it saves its data there`;
+    const where = this.options.file.fallback === null ? 'on its machine' : 'in its container';
+    return `${clear}${create} ${where}, so that it saves its data there`;
   }
 }

@@ -2,6 +2,9 @@
 
 export const STOP_NOTHING =
   'Do not stop or restart any server: its memory may hold the only copy of the data.';
+/** For a file in /tmp, which may not outlast the container's process. */
+export const COPY_OUT =
+  'First copy the saved file out of the container, and create the deleted directory on the host again, with its former owner.';
 const MOUNT = 'If the directory is only unmounted or moved, put it back, and the server resumes.';
 const REPLACE =
   'If a quorum still serves, stop this server, move the directory quoll out of its dataDir and dataLogDir, write its id to the file myid in dataDir, and start it.';
