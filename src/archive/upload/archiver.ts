@@ -49,6 +49,8 @@ const FLUSH_LINK_MS = 200;
 const GAP_NOTICED_MS = 500;
 /** The consecutive requests for a gap and a small snapshot. */
 const REQUESTS_PER_GAP = 3;
+/** The listings and the handover that precede a gap in a flush, and one to spare. */
+const REQUESTS_BEFORE_GAP = 6;
 
 export interface ArchiveStatus {
   /** The age of the oldest applied write that this server does not know to be restorable. */
@@ -424,12 +426,24 @@ export class Archiver implements ArchiveStatus {
     const { source, tuning } = this.options;
     const preferred = source.preferred();
     if (preferred === null) return 0;
-    if (this.pace === 'flush') return this.canContinue ? 0 : FLUSH_GAP_GRACE_MS;
+    if (this.pace === 'flush') return this.canContinue ? 0 : this.flushGapGraceMs;
     // A slow store is no reason for all servers to upload at once.
     const { tookMs, endedMs } = this.writer.last;
     const slowMs = this.nowMs - endedMs < tuning.maintenanceMs ? 2 * tookMs : 0;
     const gapMs = this.canContinue ? 0 : GAP_GRACE_MS;
     return Math.max(GRACE_MS, slowMs) + preferred.length * RANK_MS + gapMs;
+  }
+
+  /** Shorter with a slow store, so that the wait for a dead uploader leaves time for the gap. */
+  private get flushGapGraceMs(): number {
+    const requestsMs = (REQUESTS_BEFORE_GAP + REQUESTS_PER_GAP) * this.listingTookMs;
+    return Math.max(0, Math.min(FLUSH_GAP_GRACE_MS, FLUSH_MS - GAP_NOTICED_MS - requestsMs));
+  }
+
+  /** A dead uploader's last object restarts the wait for a gap, so a flush must find it early. */
+  private get needsFlushListing(): boolean {
+    if (this.pace !== 'flush' || this.canContinue) return false;
+    return this.nowMs - this.listingAgeMs < this.flushEndsAtMs - FLUSH_MS;
   }
 
   private get isOverdue(): boolean {
@@ -446,7 +460,8 @@ export class Archiver implements ArchiveStatus {
   private async takeOverIfOverdue(): Promise<void> {
     const wasCurrent = this.listing.kind === 'current';
     if (wasCurrent && (await this.tipTracker.follow())) this.onRival();
-    if (!this.isOverdue && this.listingAgeMs < this.options.tuning.maintenanceMs) return;
+    const isRecent = this.listingAgeMs < this.options.tuning.maintenanceMs;
+    if (!this.isOverdue && isRecent && !this.needsFlushListing) return;
     const { rival } = await this.look();
     // After an outage every server is overdue, so the wait by rank starts again.
     if (!wasCurrent) this.quietSinceMs = this.nowMs;

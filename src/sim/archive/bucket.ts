@@ -29,6 +29,8 @@ type Verb = 'put' | 'get' | 'remove' | 'list';
 export class Bucket {
   readonly objects: Map<string, Uint8Array> = new Map();
   fault: StoreFault | null = null;
+  /** The time that each request takes. Null for a random, short one. */
+  requestUs: number | null = null;
   /** The extra time that the content of a log object takes to send. Closing aborts that. */
   logSeconds = 0;
   /** That time passes in the store instead, so the object appears even if its writer is gone. */
@@ -69,7 +71,8 @@ export class Bucket {
           const fail = (): void => reject(new ObjectStoreError(`cannot ${verb} ${key}`));
           const fault = isClosed || this.blocked.has(machine) ? 'down' : this.fault;
           const delayUs =
-            fault === 'slow' ? prng.between(300_000, 3_000_000) : prng.between(2_000, 40_000);
+            this.requestUs ??
+            (fault === 'slow' ? prng.between(300_000, 3_000_000) : prng.between(2_000, 40_000));
           const isFlaky = fault === 'flaky' && prng.chance(0.3);
           this.requests.push({ machine, verb, key });
           if (fault === 'hung') return void process.schedule(TIMEOUT_US, fail);

@@ -17,8 +17,10 @@ export async function lagging(
   seed: number,
   logSeconds: number,
   commitsLate = false,
+  requestUs: number | null = null,
 ): Promise<LaggingArchive> {
   const site = new ArchiveTestbed(seed);
+  site.bucket.requestUs = requestUs;
   const lines = (id: number): string[] => [ARCHIVE_URL, ...(id === 3 ? SHORT_LOG : [])];
   const ensemble = await new Ensemble(site, 's', 3, lines).start();
   ensemble.write();
@@ -35,8 +37,9 @@ export async function lagging(
 }
 
 /** Stops all voters within half a second, and throws unless they leave one history. */
-export async function runStopAll(seed: number): Promise<void> {
-  const { site, ensemble } = await lagging(seed, [0.3, 1.3, 2.5, 4][seed % 4] as number);
+export async function runStopAll(seed: number, requestUs: number | null = null): Promise<void> {
+  const logSeconds = [0.3, 1.3, 2.5, 4][seed % 4] as number;
+  const { site, ensemble } = await lagging(seed, logSeconds, false, requestUs);
   // A voter that stops early then lacks the slot at which a later gap ends.
   if (seed % 3 === 0) ensemble.write(10, 2_000);
   for (const server of ensemble.servers)

@@ -33,7 +33,7 @@ const SCENARIOS: Readonly<
   'sick-leader': runSickLeader,
   'all-sick': runAllSick,
   archive: runArchive,
-  'archive-stop': runStopAll,
+  'archive-stop': (seed) => runStopAll(seed),
   'late-upload': runLateUpload,
   succession: runSuccession,
   'stale-name': runStaleName,

@@ -29,3 +29,25 @@ test('a dead uploader neither blocks the gap nor prolongs the stop', async () =>
   expect((await site.read()).histories).toHaveLength(1);
   expect(await ensemble.archivedSlot()).toBe(ensemble.lastSlot);
 });
+
+test.each([100, 160])('a dead uploader blocks no gap if requests take %i ms', async (ms) => {
+  const { site, ensemble, trimmed } = await lagging(1, 0.3, false, ms * 1_000);
+  const uploads = () =>
+    [...site.bucket.objects.keys()].filter((key) => key.endsWith('.log')).length;
+  const before = uploads();
+  await site.world.run(2_000_000, () => uploads() > before);
+  // The uploader dies before it announces that object.
+  await site.wait(0.001);
+  for (const server of ensemble.servers) if (server !== trimmed) server.kill();
+  site.bucket.logSeconds = 0;
+  trimmed.shutDown();
+  await site.wait(3);
+  expect(trimmed.process === null).toBe(true);
+  expect((await site.read()).histories).toHaveLength(1);
+  expect(await ensemble.archivedSlot()).toBe(ensemble.lastSlot);
+});
+
+test.each([1, 3, 4, 8])(
+  'a stop of all voters leaves one history in a distant store (seed %i)',
+  (seed) => runStopAll(seed, 100_000),
+);
