@@ -123,8 +123,8 @@ export class LastSnapshotFile {
     const { plainDisk, paths } = this.parts;
     const status = withFile(plainDisk, paths.dataDir, async (directory) => directory.status?.());
     if (!(await status.catch(() => null))?.isUnlinked) return null;
-    // Several servers may share /tmp.
-    const own = `/tmp/quoll-${this.originalId?.replace(':', '-')}`;
+    // The chart's pods can write to /var/tmp, but not to /tmp. Several servers may share it.
+    const own = `/var/tmp/quoll-${this.originalId?.replace(':', '-')}`;
     return { own, snapshots: `${own}/snapshots` };
   }
 

@@ -2,7 +2,7 @@
 
 export const STOP_NOTHING =
   'Do not stop or restart any server: its memory may hold the only copy of the data.';
-/** For a file in /tmp, which may not outlast the container's process. */
+/** For a file in /var/tmp, which may not outlast the container's process. */
 export const COPY_OUT =
   'First copy the saved file out of the container, and create the deleted directory on the host again, with its former owner.';
 const MOUNT = 'If the directory is only unmounted or moved, put it back, and the server resumes.';
