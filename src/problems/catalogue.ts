@@ -96,7 +96,11 @@ const DETAILS: Entries = Object.assign({}, ...Object.values(ENTRIES));
 
 /** The problem with this code, keyword or client's error, or those that this alert reports. */
 export function problemsNamed(name: string): Problem[] {
-  const keys = [keyOf(name), keyOf(entryOfPasted(name) ?? ''), ...keysOf(name)];
+  const pasted = entryOfPasted(name);
+  // A server's own log line may quote an error such as ECONNREFUSED, which clients print too.
+  const logged = PROBLEMS.filter(({ logs }) => logs.some((one) => name.includes(one)));
+  if (pasted !== undefined && logged.length > 0) return logged;
+  const keys = [keyOf(name), keyOf(pasted ?? ''), ...keysOf(name)];
   const matches = keys.map((wanted) =>
     EXPLAINED.filter(({ code, alerts }) =>
       [code, ...alerts, ...(DETAILS[code]?.keywords ?? [])].some((one) => keyOf(one) === wanted),

@@ -25,3 +25,10 @@ it.each([
 it('finds only its own entry for each code', () => {
   for (const problem of EXPLAINED) expect(problemsNamed(problem.code)).toEqual([problem]);
 });
+
+it("does not take a server's own error for a client's", () => {
+  const message = 'failed to install snapshot from peer';
+  const [problem] = problemsNamed(`WARN ${message} error="connect ECONNREFUSED"`);
+  expect(problem.logs).toContain(message);
+  expect(problemsNamed("ENOTEMPTY: directory not empty, rmdir 'log'")).toEqual([]);
+});

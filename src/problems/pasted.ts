@@ -74,6 +74,8 @@ const ENTRY_BY_KEY = new Map(
 
 /** The code of the entry for a client's error, log line or stack trace. */
 export function entryOfPasted(pasted: string): string | undefined {
+  // The file system's error is not the protocol's NotEmpty.
+  if (/\bENOTEMPTY\b/.test(pasted)) return undefined;
   const text = pasted.trim().replace(RECONNECT_REMARK, '').replace(PATH, '');
   return byPhrase(CAUSES, text) ?? byName(text) ?? byNumber(text) ?? byPhrase(SYMPTOMS, text);
 }
