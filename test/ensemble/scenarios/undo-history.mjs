@@ -8,8 +8,8 @@ const SEGMENTS = 3_000;
 const TABLES = 9;
 /** About 54 MB. */
 const STEPS_PER_ROUND = 54;
-/** Frequent snapshots stand in for a longer run. */
-const settings = { snapSizeLimitInKb: 16_384 };
+/** Frequent snapshots stand in for a longer run. The default history needs a fifth of the disk. */
+const settings = { snapSizeLimitInKb: 16_384, 'quoll.undoBytes': '8g' };
 
 export async function run(context) {
   const { report, binary } = context;
