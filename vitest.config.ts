@@ -34,7 +34,7 @@ const SEEDED = [
   'src/sim/scenarios/*.test.ts',
   'src/state/{model,tree/snapshot,tree/tree.property}.test.ts',
   'src/datadir/zookeeper/crash.test.ts',
-  'src/storage/{torn,crash-switch,repair}.test.ts',
+  'src/storage/recovery/{torn,crash-switch,repair}.test.ts',
   ...(process.env.QUOLL_SEEDED ? testsContaining('/runs.test-helper.ts') : []),
 ];
 

@@ -7,7 +7,7 @@ import { silentLogger } from '../../src/io/logger.ts';
 import { NodeChecksums } from '../../src/io/node/checksums.ts';
 import { NodeClock } from '../../src/io/node/clock.ts';
 import { NodeDisk } from '../../src/io/node/disk.ts';
-import { chainHash } from '../../src/storage/record.ts';
+import { chainHash } from '../../src/storage/log/record.ts';
 import { openStorage, type Storage } from '../../src/storage/storage.ts';
 
 const directory = fs.mkdtempSync(`${process.argv[2] ?? process.cwd()}/append-bench-`);

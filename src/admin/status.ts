@@ -4,7 +4,7 @@ import type { AdmissionStatus } from '../cluster/admission/status.ts';
 import type { ServicePlan } from '../cluster/lineage/service-plan.ts';
 import type { TransportSecurity } from '../io/transport-security.ts';
 import type { ServerPhase, ServiceState, Volume } from '../server/service/state.ts';
-import type { HistoryShortfall } from '../storage/history-shortfall.ts';
+import type { HistoryShortfall } from '../storage/undo/undo-shortfall-monitor.ts';
 import type { Diagnosis } from './diagnosis.ts';
 import type { LimitUsage } from './limit-usage.ts';
 import type { ReplicaFacts } from './replica-facts.ts';

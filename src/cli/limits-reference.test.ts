@@ -37,7 +37,7 @@ import { HANDSHAKE_MS_MAX } from '../security/tls/handshakes.ts';
 import { FILE_BYTES_MAX as STORE_BYTES_MAX } from '../security/tls/key-store.ts';
 import { ALLOWANCE_BYTES } from '../server/full-tree.ts';
 import { WRITE_COST_BYTES } from '../server/send-queue.ts';
-import { RESERVE_BYTES_MAX } from '../storage/space-budget.ts';
+import { RESERVE_BYTES_MAX } from '../storage/space/space-budget.ts';
 import { DUMP_BYTES_MAX, dumpBytesMax } from '../subtree/dump-file.ts';
 import { ANSWER_BYTES_MAX } from './connection/ask-word.ts';
 

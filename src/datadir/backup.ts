@@ -1,7 +1,7 @@
 import type { Checksums } from '../io/checksums.ts';
 import type { ReadableFile } from '../io/disk.ts';
-import { readSnapshotInfo, SNAPSHOT_HEADER_BYTES } from '../storage/snapshot-file.ts';
-import { chunkOf, readSlices } from '../storage/snapshot-reader.ts';
+import { readSnapshotInfo, SNAPSHOT_HEADER_BYTES } from '../storage/snapshots/snapshot-file.ts';
+import { chunkOf, readSlices } from '../storage/snapshots/snapshot-reader.ts';
 import type { SnapshotInfo } from '../storage/types.ts';
 import type { OnProgress } from './progress.ts';
 

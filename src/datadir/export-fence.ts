@@ -1,6 +1,6 @@
 import type { Disk } from '../io/disk.ts';
+import { writeMarker } from '../storage/directory/marker.ts';
 import { listIfThere, pathsOf } from '../storage/files.ts';
-import { writeMarker } from '../storage/marker.ts';
 import { unusable } from './unusable.ts';
 
 const NAME = 'exported';

@@ -1,7 +1,7 @@
 import type { Disk } from '../io/disk.ts';
+import { findQuollData } from '../storage/directory/inventory.ts';
+import { readMarker, writeMarker } from '../storage/directory/marker.ts';
 import { listIfThere, pathsOf } from '../storage/files.ts';
-import { findQuollData } from '../storage/inventory.ts';
-import { readMarker, writeMarker } from '../storage/marker.ts';
 import type { Directories, OfflineIo } from './offline.ts';
 import { loadSuccessor } from './rescue.ts';
 import { holdsData, refuseZooKeeperTarget, type SeedContent, seedDirectory } from './seed.ts';

@@ -6,7 +6,7 @@ import {
   type SurvivingLog,
 } from '../cluster/lineage/position.ts';
 import type { State } from '../state/state.ts';
-import { refuseUnfinished } from '../storage/unfinished.ts';
+import { refuseUnfinished } from '../storage/directory/unfinished.ts';
 import { readAncestors } from './ancestors.ts';
 import {
   copyMyid,

@@ -2,16 +2,20 @@ import { type Seed, SPENT, seedOf } from '../cluster/bootstrap/seeds.ts';
 import type { Ancestor } from '../cluster/lineage/ancestor.ts';
 import type { Disk } from '../io/disk.ts';
 import type { State } from '../state/state.ts';
+import { removeIdentity } from '../storage/directory/identity.ts';
+import { findQuollData, findZooKeeperData } from '../storage/directory/inventory.ts';
+import { readMarker, writeMarker } from '../storage/directory/marker.ts';
+import {
+  markFinished,
+  markUnfinished,
+  unfinishedCommand,
+} from '../storage/directory/unfinished.ts';
 import { StorageError } from '../storage/errors.ts';
 import { listIfThere, pathsOf } from '../storage/files.ts';
-import { removeIdentity } from '../storage/identity.ts';
-import { findQuollData, findZooKeeperData } from '../storage/inventory.ts';
-import { readMarker, writeMarker } from '../storage/marker.ts';
-import { SNAPSHOT_EXTENSION, snapshotName } from '../storage/snapshot-file.ts';
-import type { StagedSnapshot } from '../storage/staged-snapshot.ts';
+import { SNAPSHOT_EXTENSION, snapshotName } from '../storage/snapshots/snapshot-file.ts';
+import type { StagedSnapshot } from '../storage/snapshots/staged-snapshot.ts';
 import type { Storage } from '../storage/storage.ts';
 import type { ReplicaIdentity } from '../storage/types.ts';
-import { markFinished, markUnfinished, unfinishedCommand } from '../storage/unfinished.ts';
 import { removeAncestors, writeAncestors } from './ancestors.ts';
 import { type Directories, type OfflineIo, openLog, withStorage } from './offline.ts';
 import { withTargetLock } from './target-lock.ts';

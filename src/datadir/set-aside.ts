@@ -1,7 +1,7 @@
 import { SPENT } from '../cluster/bootstrap/seeds.ts';
 import { type DirectoryLock, type Disk, DiskError } from '../io/disk.ts';
+import { readMarker, writeMarker } from '../storage/directory/marker.ts';
 import { copyFile, listIfThere, pathsOf, removeIfThere } from '../storage/files.ts';
-import { readMarker, writeMarker } from '../storage/marker.ts';
 import type { Directories, OfflineIo } from './offline.ts';
 import { writeSeed } from './seed.ts';
 

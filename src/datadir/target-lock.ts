@@ -1,5 +1,5 @@
 import type { DirectoryLock, Disk } from '../io/disk.ts';
-import { DataDirGuardedDisk } from '../storage/guarded-disk.ts';
+import { DataDirGuardedDisk } from '../storage/deleted-files/guarded-disk.ts';
 
 /**
  * Creates and locks the directory that a command fills. An operator may delete the directory of a

@@ -27,7 +27,7 @@ import type { SaslService } from '../security/sasl/service.ts';
 import type { AuditLog } from '../server/audit/audit-log.ts';
 import type { State } from '../state/state.ts';
 import type { ShrinkTuning } from '../state/tree/shrinker.ts';
-import type { DataDirGuardedDisk } from '../storage/guarded-disk.ts';
+import type { DataDirGuardedDisk } from '../storage/deleted-files/guarded-disk.ts';
 import type { StorageOptions } from '../storage/types.ts';
 
 /** A server's access to its machine and process. The simulator replaces that of Node.js. */

@@ -11,10 +11,10 @@ import {
   RECORD_HEADER_BYTES,
   RecordHeader,
   zeroSectors,
-} from './record.ts';
-import { SegmentScan } from './scan.ts';
-import { readSnapshotInfo } from './snapshot-file.ts';
-import { readSlices } from './snapshot-reader.ts';
+} from './log/record.ts';
+import { SegmentScan } from './log/scan.ts';
+import { readSnapshotInfo } from './snapshots/snapshot-file.ts';
+import { readSlices } from './snapshots/snapshot-reader.ts';
 import {
   checksums,
   entriesBehind,
@@ -23,7 +23,7 @@ import {
   snapshotsIn,
   sourceOf,
 } from './storage.test-helper.ts';
-import { decodeSuperblock, EMPTY_CONTENT, encodeSuperblock } from './superblock.ts';
+import { decodeSuperblock, EMPTY_CONTENT, encodeSuperblock } from './superblock/superblock.ts';
 
 const COUNT = fuzzCount(500);
 const CLUSTER = new Uint8Array(16).fill(3);

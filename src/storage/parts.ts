@@ -1,9 +1,9 @@
 import type { DirectoryLock, Disk } from '../io/disk.ts';
+import type { MissingDirectoryWaiter } from './deleted-files/missing-directory-waiter.ts';
 import type { StoragePaths } from './files.ts';
-import type { MissingDirectoryWaiter } from './missing-directory-waiter.ts';
-import type { SpaceReclaimer } from './reclaimer.ts';
-import type { DiskSpaceReserve } from './reserve.ts';
-import type { SuperblockStore } from './superblock-store.ts';
+import type { SpaceReclaimer } from './space/reclaimer.ts';
+import type { DiskSpaceReserve } from './space/reserve.ts';
+import type { SuperblockStore } from './superblock/superblock-store.ts';
 import type { RecoveryReport, StorageOptions } from './types.ts';
 
 /** What an open data directory consists of before its log is read. */

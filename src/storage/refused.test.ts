@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { type DiskOperation, SimDisk } from '../io/memory/disk.ts';
-import { loadOrCreateIdentity } from './identity.ts';
+import { loadOrCreateIdentity } from './directory/identity.ts';
 import {
   append,
   checksums,

@@ -3,9 +3,9 @@ import type { Disk } from '../io/disk.ts';
 import { silentLogger } from '../io/logger.ts';
 import type { SimDisk } from '../io/memory/disk.ts';
 import { NodeChecksums } from '../io/node/checksums.ts';
-import { chainHash } from './record.ts';
-import { DiskSpaceReserve } from './reserve.ts';
-import { Snapshots } from './snapshots.ts';
+import { chainHash } from './log/record.ts';
+import { Snapshots } from './snapshots/snapshots.ts';
+import { DiskSpaceReserve } from './space/reserve.ts';
 import { openStorage, type Storage } from './storage.ts';
 import type { Adoption, LogEntry, SliceSource, StorageOptions } from './types.ts';
 

@@ -3,8 +3,8 @@ import { AssertionError } from '../base/assert.ts';
 import { LOG_BODY_BYTES_MAX } from '../base/limits.ts';
 import { DecodeError } from '../base/reader.ts';
 import { SimDisk } from '../io/memory/disk.ts';
-import { checkStorage } from './check.ts';
-import { RECORD_HEADER_BYTES } from './record.ts';
+import { checkStorage } from './checking/check.ts';
+import { RECORD_HEADER_BYTES } from './log/record.ts';
 import {
   append,
   chain,

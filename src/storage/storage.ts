@@ -8,35 +8,33 @@ import {
   isDiskError,
 } from '../io/disk.ts';
 import { LogRateLimiter } from '../io/log-rate-limiter.ts';
-import { removeStagedBut, runAdoption } from './adoption.ts';
-import type { BlockPool } from './block-pool.ts';
+import { Scrubber } from './checking/scrubber.ts';
+import { MissingDirectoryWaiter } from './deleted-files/missing-directory-waiter.ts';
+import { type DirectoryIds, MissingFileRestorer } from './deleted-files/missing-file-restorer.ts';
+import { format, refuseUnloadedData } from './directory/format.ts';
+import { moveLogIfNeeded } from './directory/log-location.ts';
 import { StorageError } from './errors.ts';
 import { pathsOf, removeIfThere, removeTemporaries, type StoragePaths } from './files.ts';
-import { format, refuseUnloadedData } from './format.ts';
-import { historyEndSlot } from './history.ts';
-import type { HistoryShortfall } from './history-shortfall.ts';
-import { SnapshotInstall } from './install.ts';
-import type { LogWriter } from './log.ts';
-import type { LogHolds } from './log-holds.ts';
-import { moveLogIfNeeded } from './log-location.ts';
-import { LogOpener, resetLog } from './log-opening.ts';
-import type { LogPlace } from './log-reading.ts';
-import { MissingDirectoryWaiter } from './missing-directory-waiter.ts';
-import { type DirectoryIds, MissingFileRestorer } from './missing-file-restorer.ts';
+import { removeStagedBut, runAdoption } from './log/adoption.ts';
+import type { BlockPool } from './log/block-pool.ts';
+import type { LogPlace } from './log/find-entry.ts';
+import { refuseForeignLog } from './log/find-segments.ts';
+import type { LogWriter } from './log/log-writer.ts';
+import { RECORD_HEADER_BYTES } from './log/record.ts';
 import type { StorageParts } from './parts.ts';
-import { removeOldSegments } from './purge.ts';
-import { ReclaimingDisk, SpaceReclaimer } from './reclaimer.ts';
-import { RECORD_HEADER_BYTES } from './record.ts';
-import { DiskSpaceReserve } from './reserve.ts';
-import { Retention, type SpaceWatcher } from './retention.ts';
-import { Scrubber } from './scrubber.ts';
-import { refuseForeignLog } from './segments.ts';
-import type { SnapshotHeader } from './snapshot-file.ts';
-import { Snapshots } from './snapshots.ts';
-import { reserveBytesFor, type Sizes, undoBytesFor } from './space-budget.ts';
-import type { StagedSnapshot } from './staged-snapshot.ts';
-import { createSuperblocks, isFormatted, readSuperblocks } from './superblock.ts';
-import { SuperblockStore } from './superblock-store.ts';
+import { LogOpener, resetLog } from './recovery/log-opener.ts';
+import { SnapshotInstall } from './snapshots/install.ts';
+import type { SnapshotHeader } from './snapshots/snapshot-file.ts';
+import { Snapshots } from './snapshots/snapshots.ts';
+import type { StagedSnapshot } from './snapshots/staged-snapshot.ts';
+import type { LogHolds } from './space/log-holds.ts';
+import { removeOldSegments } from './space/purge.ts';
+import { ReclaimingDisk, SpaceReclaimer } from './space/reclaimer.ts';
+import { DiskSpaceReserve } from './space/reserve.ts';
+import { Retention, type SpaceWatcher } from './space/retention.ts';
+import { reserveBytesFor, type Sizes, undoBytesFor } from './space/space-budget.ts';
+import { createSuperblocks, isFormatted, readSuperblocks } from './superblock/superblock.ts';
+import { SuperblockStore } from './superblock/superblock-store.ts';
 import type {
   Adoption,
   AnnouncedSnapshot,
@@ -50,6 +48,8 @@ import type {
   SnapshotInfo,
   StorageOptions,
 } from './types.ts';
+import { historyEndSlot } from './undo/undo-history.ts';
+import type { HistoryShortfall } from './undo/undo-shortfall-monitor.ts';
 
 const SCRUB_BYTES_PER_SECOND = 1_048_576;
 const WARN_EVERY_MS = 60_000;

@@ -3,8 +3,8 @@ import { mkdirSync, writeFileSync } from 'node:fs';
 import { escapePath } from '../../src/base/testing/platform.test-helper.ts';
 import { NodeDisk } from '../../src/io/node/disk.ts';
 import { TakeOverCancelWindow } from '../../src/runtime/seed/cancel.ts';
-import { writeMarker } from '../../src/storage/marker.ts';
-import { readFence, writeFence } from '../../src/storage/zookeeper-fence.ts';
+import { writeMarker } from '../../src/storage/directory/marker.ts';
+import { readFence, writeFence } from '../../src/storage/directory/zookeeper-fence.ts';
 import type { SweepRow } from './contract.ts';
 import { atFileWrite } from './stops.ts';
 

@@ -59,7 +59,7 @@ const PURE = [
   'cluster/reconciler/plan.ts',
   'runtime/startup/plan.ts',
   'runtime/startup/plan-history.ts',
-  'storage/history-plan.ts',
+  'storage/undo/undo-plan.ts',
 ];
 const BANNED_IN_PURE =
   /\b(Date|setTimeout|setInterval|setImmediate|queueMicrotask|process|Buffer|console)\b|Math\.random|\basync\b|\bawait\b|\bPromise\b/;
@@ -261,16 +261,16 @@ describe('style', () => {
       'io/disk',
       'io/memory/disk',
       'io/node/disk',
-      'storage/guarded-disk',
-      'storage/reclaimer',
+      'storage/deleted-files/guarded-disk',
+      'storage/space/reclaimer',
       'testing/disk',
     ];
     // These move a file that is complete and durable already.
     const movers = [
       'datadir/set-aside',
-      'storage/loss',
-      'storage/snapshots',
-      'storage/zookeeper-fence',
+      'storage/recovery/loss',
+      'storage/snapshots/snapshots',
+      'storage/directory/zookeeper-fence',
     ];
     // Their files are new, and only the running process needs them.
     const scratch = [

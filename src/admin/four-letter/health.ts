@@ -1,5 +1,5 @@
 import { hasReason, isDiskBlocked, type ServiceState } from '../../server/service/state.ts';
-import type { HistoryShortfall } from '../../storage/history-shortfall.ts';
+import type { HistoryShortfall } from '../../storage/undo/undo-shortfall-monitor.ts';
 import type { Diagnosis } from '../diagnosis.ts';
 import type { ReplicaFacts } from '../replica-facts.ts';
 import {

@@ -1,5 +1,5 @@
 import { UNDO_BYTES_SETTING_MAX } from '../../base/undo-limit.ts';
-import type { HistoryShortfall } from '../../storage/history-shortfall.ts';
+import type { HistoryShortfall } from '../../storage/undo/undo-shortfall-monitor.ts';
 import { finding, type HealthFinding } from './finding.ts';
 
 const GIB = 1_073_741_824;

@@ -1,6 +1,6 @@
 import type { Anchor } from '../../base/anchor.ts';
 import { hexOf } from '../../base/bytes.ts';
-import { GENESIS_HASH } from '../../storage/record.ts';
+import { GENESIS_HASH } from '../../storage/log/record.ts';
 import type { Storage } from '../../storage/storage.ts';
 import { type LogPoint, POINT_HASH_BYTES, pointOf, samePoint } from '../names.ts';
 import type { Checkpoint } from './source.ts';

@@ -20,8 +20,8 @@ import {
 import { epochOf } from '../../datadir/zookeeper/format.ts';
 import { ZooKeeperRestoreSource } from '../../datadir/zookeeper/restore-source.ts';
 import { nodeGunzip } from '../../io/node/gunzip.ts';
+import { FENCE_NAME } from '../../storage/directory/zookeeper-fence.ts';
 import { listIfThere } from '../../storage/files.ts';
-import { FENCE_NAME } from '../../storage/zookeeper-fence.ts';
 import { isDirectory, sourceDirectories } from '../data-files/data-source.ts';
 import { kindOfFile } from '../data-files/file-kind.ts';
 import { offlineIo, offlineTreeBytes } from '../data-files/offline.ts';

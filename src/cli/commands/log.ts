@@ -13,7 +13,7 @@ import type { OnProgress } from '../../datadir/progress.ts';
 import { StoredLogReader } from '../../datadir/stored-log.ts';
 import { unusable } from '../../datadir/unusable.ts';
 import { listFiles, locateDirectories } from '../../datadir/zookeeper/directory.ts';
-import { isFormatted } from '../../storage/superblock.ts';
+import { isFormatted } from '../../storage/superblock/superblock.ts';
 import {
   type ArchiveArguments,
   addArchiveOptions,

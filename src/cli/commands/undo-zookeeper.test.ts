@@ -3,7 +3,7 @@ import { expect, it, onTestFinished } from 'vitest';
 import { TransactionLogBuilder, writeFiles } from '../../datadir/zookeeper/testing/history.ts';
 import { connect } from '../../entry/client.ts';
 import { NodeDisk } from '../../io/node/disk.ts';
-import { FENCE_NAME } from '../../storage/zookeeper-fence.ts';
+import { FENCE_NAME } from '../../storage/directory/zookeeper-fence.ts';
 import { newDirectory, TestRun } from '../../test-kit/running-server.test-helper.ts';
 import { contents } from '../../test-kit/subtree.test-helper.ts';
 import { runWithStdio } from '../stdio.test-helper.ts';

@@ -2,8 +2,8 @@ import { chownSync, lstatSync, mkdirSync, readdirSync, rmSync, writeFileSync } f
 import { beforeEach, expect, it, onTestFinished } from 'vitest';
 import { NodeDisk } from '../../io/node/disk.ts';
 import { TakeOverCancelWindow } from '../../runtime/seed/cancel.ts';
-import { writeMarker } from '../../storage/marker.ts';
-import { writeFence } from '../../storage/zookeeper-fence.ts';
+import { writeMarker } from '../../storage/directory/marker.ts';
+import { writeFence } from '../../storage/directory/zookeeper-fence.ts';
 import { newDirectory, TestRun } from '../../test-kit/running-server.test-helper.ts';
 import { runWithStdio } from '../stdio.test-helper.ts';
 

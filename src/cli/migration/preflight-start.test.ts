@@ -11,7 +11,7 @@ import { NodeDisk } from '../../io/node/disk.ts';
 import { issue } from '../../security/tls/certificate-authority.ts';
 import { EXPIRED, type Issued, TestCa } from '../../security/tls/certificates.test-helper.ts';
 import { pemOf } from '../../security/tls/key-store.ts';
-import { fencePath } from '../../storage/zookeeper-fence.ts';
+import { fencePath } from '../../storage/directory/zookeeper-fence.ts';
 import { freePort, TestRun } from '../../test-kit/running-server.test-helper.ts';
 import { loadProcessConfig } from '../configuration/load-config.ts';
 import { ran } from '../terminal.test-helper.ts';

@@ -6,7 +6,7 @@ import { silentLogger } from '../../io/logger.ts';
 import { NodeChecksums } from '../../io/node/checksums.ts';
 import { NodeClock } from '../../io/node/clock.ts';
 import { NodeDisk } from '../../io/node/disk.ts';
-import type { CheckReport, StorageProblem } from '../../storage/check.ts';
+import type { CheckReport, StorageProblem } from '../../storage/checking/check.ts';
 import { pathsOf } from '../../storage/files.ts';
 import { openStorage } from '../../storage/storage.ts';
 import type { RecoveryReport } from '../../storage/types.ts';

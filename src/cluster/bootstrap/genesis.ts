@@ -12,7 +12,7 @@ import {
   ID_BYTES,
   type Membership,
 } from '../../state/membership.ts';
-import { GENESIS_HASH } from '../../storage/record.ts';
+import { GENESIS_HASH } from '../../storage/log/record.ts';
 import { configurationOf } from '../voters.ts';
 
 /**

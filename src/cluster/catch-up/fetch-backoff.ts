@@ -1,6 +1,6 @@
 import { Backoff } from '../../base/backoff.ts';
 import type { DiskError } from '../../io/disk.ts';
-import { SnapshotSpaceError } from '../../storage/install.ts';
+import { SnapshotSpaceError } from '../../storage/snapshots/install.ts';
 import type { PeerIo } from '../transport/listener.ts';
 
 /** A lagging replica is told to fetch ten times a second, and its peers may be unable to help. */

@@ -5,7 +5,7 @@ import type { Logger } from '../../io/logger.ts';
 import { putEntries } from '../../paxos/codec.ts';
 import { type Entry, EntryKind } from '../../paxos/entry.ts';
 import { Level } from '../../state/ensemble.ts';
-import { recordBytesOf } from '../../storage/log-size.ts';
+import { recordBytesOf } from '../../storage/log/log-size.ts';
 import type { SnapshotHandle } from '../../storage/types.ts';
 import type { PeerNotesStore } from '../admission/peer-notes-store.ts';
 import { takeAddresses } from '../admission/used-addresses.ts';

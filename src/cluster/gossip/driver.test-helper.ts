@@ -14,7 +14,7 @@ import { NodeCiphers } from '../../io/node/ciphers.ts';
 import { NodeSecrets } from '../../io/node/secrets.ts';
 import type { Entry } from '../../paxos/entry.ts';
 import { EventLoopTurn } from '../../replica/turn.ts';
-import { chainHash, GENESIS_HASH } from '../../storage/record.ts';
+import { chainHash, GENESIS_HASH } from '../../storage/log/record.ts';
 import { peerTime } from '../transport/peer-timeouts.test-helper.ts';
 import { GossipDriver } from './driver.ts';
 

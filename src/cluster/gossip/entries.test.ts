@@ -2,7 +2,7 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { NodeChecksums } from '../../io/node/checksums.ts';
 import type { Entry } from '../../paxos/entry.ts';
-import { chainHash, GENESIS_HASH } from '../../storage/record.ts';
+import { chainHash, GENESIS_HASH } from '../../storage/log/record.ts';
 import { fromCarried, hasValidHash, toCarried } from './entries.ts';
 
 const chain = chainHash(new NodeChecksums());

@@ -1,7 +1,7 @@
 import { utf8Decode } from '../../base/utf8.ts';
 import { type Disk, isDiskError } from '../../io/disk.ts';
+import { zxidInName } from '../../storage/directory/zookeeper-fence.ts';
 import { listIfThere, readStart } from '../../storage/files.ts';
-import { zxidInName } from '../../storage/zookeeper-fence.ts';
 import { corruption } from './format.ts';
 
 export const VERSION_DIRECTORY = 'version-2';

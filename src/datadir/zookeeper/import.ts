@@ -1,7 +1,10 @@
+import { findZooKeeperData } from '../../storage/directory/inventory.ts';
+import {
+  ignoredZooKeeperFiles,
+  misplacedZooKeeperError,
+} from '../../storage/directory/unloaded-data.ts';
+import { FENCE_NAME } from '../../storage/directory/zookeeper-fence.ts';
 import { pathsOf } from '../../storage/files.ts';
-import { findZooKeeperData } from '../../storage/inventory.ts';
-import { ignoredZooKeeperFiles, misplacedZooKeeperError } from '../../storage/unloaded-data.ts';
-import { FENCE_NAME } from '../../storage/zookeeper-fence.ts';
 import { copyMyid, type Directories, type OfflineIo } from '../offline.ts';
 import { seedDirectory } from '../seed.ts';
 import { WrongSourceError } from '../unusable.ts';

@@ -1,5 +1,5 @@
 import { type Disk, DiskError } from '../../io/disk.ts';
-import { isZooKeeperFile } from '../../storage/zookeeper-fence.ts';
+import { isZooKeeperFile } from '../../storage/directory/zookeeper-fence.ts';
 import { VERSION_DIRECTORY } from './directory.ts';
 
 /** `dataDir` in the official, Bitnami, Confluent and Strimzi images, and in Linux packages. */

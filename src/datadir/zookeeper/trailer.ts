@@ -9,7 +9,7 @@ import { EnsembleState } from '../../state/ensemble.ts';
 import { findPath } from '../../state/policy/subtrees.ts';
 import type { State, StateOptions } from '../../state/state.ts';
 import { nextInPreorder } from '../../state/tree/preorder.ts';
-import { GENESIS_HASH } from '../../storage/record.ts';
+import { GENESIS_HASH } from '../../storage/log/record.ts';
 import { convert } from './conversion.ts';
 import { Transaction } from './transaction.ts';
 import { TreeBuilder } from './tree-builder.ts';

@@ -2,7 +2,7 @@ import type { Anchor } from '../../base/anchor.ts';
 import type { ServerConfig } from '../../config/server-config.ts';
 import { discardHistory, saveHistory } from '../../datadir/history-file.ts';
 import type { ChangeBuffer } from '../../history/change-buffer.ts';
-import { historyBytesFor } from '../../storage/space-budget.ts';
+import { historyBytesFor } from '../../storage/space/space-budget.ts';
 import type { Storage } from '../../storage/storage.ts';
 import type { Platform } from '../io.ts';
 

@@ -6,7 +6,7 @@ import { type PeriodicTask, schedulerOf } from '../../io/scheduler.ts';
 import type { Replica } from '../../replica/replica.ts';
 import type { Snapshotter } from '../../replica/snapshotter.ts';
 import type { Condition } from '../../server/service/state.ts';
-import type { MissingFiles } from '../../storage/missing-file-restorer.ts';
+import type { MissingFiles } from '../../storage/deleted-files/missing-file-restorer.ts';
 import type { Storage } from '../../storage/storage.ts';
 import type { LastSnapshotSaver } from './last-snapshot-saver.ts';
 

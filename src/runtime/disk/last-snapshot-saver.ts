@@ -10,7 +10,10 @@ import {
 } from '../../server/service/lost-directory-advice.ts';
 import type { Condition } from '../../server/service/state.ts';
 import { pathsOf, type StoragePaths } from '../../storage/files.ts';
-import type { LastSnapshotFile, SnapshotPlace } from '../../storage/last-snapshot-file.ts';
+import type {
+  LastSnapshotFile,
+  SnapshotPlace,
+} from '../../storage/snapshots/last-snapshot-file.ts';
 import type { Platform } from '../io.ts';
 
 /** A failed attempt may have filled the volume. */

@@ -5,7 +5,7 @@ import { silentLogger } from '../../io/logger.ts';
 import { SimClock } from '../../io/memory/clock.ts';
 import { SimDisk } from '../../io/memory/disk.ts';
 import { NO_BALLOT } from '../../paxos/ballot.ts';
-import type { LogWriter } from '../../storage/log.ts';
+import type { LogWriter } from '../../storage/log/log-writer.ts';
 import { entriesBehind, recover } from '../../storage/storage.test-helper.ts';
 import { ReplicaStore } from './store.ts';
 

@@ -17,7 +17,7 @@ import { NodeSecrets } from '../../io/node/secrets.ts';
 import type { Replica } from '../../replica/replica.ts';
 import { EventLoopTurn } from '../../replica/turn.ts';
 import { writeAll } from '../../storage/files.ts';
-import { GENESIS_HASH } from '../../storage/record.ts';
+import { GENESIS_HASH } from '../../storage/log/record.ts';
 import type { Storage } from '../../storage/storage.ts';
 import type { Io } from '../io.ts';
 import { StandaloneRole } from '../roles/standalone.ts';

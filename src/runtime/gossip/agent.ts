@@ -16,8 +16,8 @@ import { serverOfTag } from '../../protocol/server-id.ts';
 import type { Replica } from '../../replica/replica.ts';
 import type { EventLoopTurn } from '../../replica/turn.ts';
 import type { Membership } from '../../state/membership.ts';
-import { loadIncarnation, saveIncarnation } from '../../storage/incarnation.ts';
-import { chainHash } from '../../storage/record.ts';
+import { loadIncarnation, saveIncarnation } from '../../storage/directory/incarnation.ts';
+import { chainHash } from '../../storage/log/record.ts';
 import type { Storage } from '../../storage/storage.ts';
 import type { Platform, StartupResults, TestSettings } from '../io.ts';
 import {

@@ -9,7 +9,7 @@ import { TICK_MS } from '../../replica/consensus-timer.ts';
 import { NO_PEERS } from '../../replica/peer-port.ts';
 import { Replica } from '../../replica/replica.ts';
 import { SessionIdGenerator } from '../../replica/sessions/session-ids.ts';
-import { entryChecksums } from '../../storage/record.ts';
+import { entryChecksums } from '../../storage/log/record.ts';
 import type { Storage } from '../../storage/storage.ts';
 import { firstNumberOf, randomFraction } from '../context.ts';
 import type { ReplicaStore } from '../disk/store.ts';

@@ -42,7 +42,7 @@ import { REASONS } from '../../server/service/reasons.ts';
 import type { Membership } from '../../state/membership.ts';
 import type { State } from '../../state/state.ts';
 import { pathsOf } from '../../storage/files.ts';
-import { readSuperblocks } from '../../storage/superblock.ts';
+import { readSuperblocks } from '../../storage/superblock/superblock.ts';
 import type { Platform, StartupResults, TestSettings } from '../io.ts';
 import type { StartOverRequest } from '../startup/start-over.ts';
 import { ConflictReporter } from './conflict-reporter.ts';

@@ -8,7 +8,7 @@ import {
   type ServerAddress,
   type ServerLine,
 } from '../../protocol/server-line.ts';
-import { writePublishedLine } from '../../storage/published-line.ts';
+import { writePublishedLine } from '../../storage/directory/published-line.ts';
 import type { Platform } from '../io.ts';
 
 type PublishedAddressIo = Pick<Platform, 'clock' | 'disk' | 'network' | 'logger'>;

@@ -2,8 +2,8 @@ import { hexOf } from '../../base/bytes.ts';
 import type { FetchSource } from '../../cluster/catch-up/fetch-server.ts';
 import type { EnsembleConfig } from '../../config/server-config.ts';
 import type { Replica } from '../../replica/replica.ts';
-import { logBytesBetween } from '../../storage/log-size.ts';
-import { GENESIS_HASH } from '../../storage/record.ts';
+import { logBytesBetween } from '../../storage/log/log-size.ts';
+import { GENESIS_HASH } from '../../storage/log/record.ts';
 import type { PeeringOptions } from './peering.ts';
 
 /** The log and snapshots that peers may fetch from this replica. */

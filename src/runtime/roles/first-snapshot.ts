@@ -4,7 +4,7 @@ import { lineOf, peerAddresses } from '../../cluster/voters.ts';
 import type { Recovered } from '../../datadir/recover.ts';
 import { startTask } from '../../io/scheduler.ts';
 import { isVoterIn } from '../../paxos/configuration.ts';
-import { SnapshotSpaceError } from '../../storage/install.ts';
+import { SnapshotSpaceError } from '../../storage/snapshots/install.ts';
 import type { Storage } from '../../storage/storage.ts';
 import type { Platform } from '../io.ts';
 import { isEmpty } from '../startup/history.ts';

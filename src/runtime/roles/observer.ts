@@ -9,10 +9,10 @@ import type { GossipConfig, JoinConfig, ServerConfig } from '../../config/server
 import type { Recovered } from '../../datadir/recover.ts';
 import { configurationIn } from '../../paxos/configuration.ts';
 import type { JoinAddress } from '../../protocol/join-address.ts';
+import { loadOrCreateIdentity } from '../../storage/directory/identity.ts';
+import { writeJoined } from '../../storage/directory/joined.ts';
 import { StorageError } from '../../storage/errors.ts';
-import { loadOrCreateIdentity } from '../../storage/identity.ts';
-import { writeJoined } from '../../storage/joined.ts';
-import { entryChecksums } from '../../storage/record.ts';
+import { entryChecksums } from '../../storage/log/record.ts';
 import { type GossipEndpoint, observerEndpoint } from '../gossip/meta.ts';
 import type { Io } from '../io.ts';
 import { isEmpty } from '../startup/history.ts';

@@ -5,7 +5,7 @@ import type { Recovered } from '../../datadir/recover.ts';
 import type { Disk } from '../../io/disk.ts';
 import type { Logger } from '../../io/logger.ts';
 import { isVoter } from '../../protocol/ensemble-text.ts';
-import { writeInheritedLines } from '../../storage/inherited-lines.ts';
+import { writeInheritedLines } from '../../storage/directory/inherited-lines.ts';
 
 const VOTER_MISMATCH =
   'the server lines differ from the current voters; use reconfig to change the voters';

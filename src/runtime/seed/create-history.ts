@@ -5,7 +5,7 @@ import { type Directories, replayAll, withStorage } from '../../datadir/offline.
 import { beginHistory, seedOwnDirectory, writeSeed } from '../../datadir/seed.ts';
 import { replay } from '../../replica/replay.ts';
 import type { State } from '../../state/state.ts';
-import { entryChecksums } from '../../storage/record.ts';
+import { entryChecksums } from '../../storage/log/record.ts';
 import type { Platform, TestSettings } from '../io.ts';
 import type { TakeOverSnapshotStager } from './stage.ts';
 

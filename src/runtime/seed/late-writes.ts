@@ -6,8 +6,8 @@ import { zxidText } from '../../datadir/zookeeper/format.ts';
 import { LogAppendDetector, type LogEnd } from '../../datadir/zookeeper/log-append-detector.ts';
 import type { Disk } from '../../io/disk.ts';
 import { startTask } from '../../io/scheduler.ts';
+import { readMarker, writeMarker } from '../../storage/directory/marker.ts';
 import { pathsOf, removeIfThere } from '../../storage/files.ts';
-import { readMarker, writeMarker } from '../../storage/marker.ts';
 import type { Platform } from '../io.ts';
 
 type DetectorIo = Pick<Platform, 'clock' | 'disk' | 'logger'>;

@@ -6,7 +6,7 @@ import { DiskError } from '../../io/disk.ts';
 import { silentLogger } from '../../io/logger.ts';
 import { SimDisk } from '../../io/memory/disk.ts';
 import { NodeDisk } from '../../io/node/disk.ts';
-import { writeMarker } from '../../storage/marker.ts';
+import { writeMarker } from '../../storage/directory/marker.ts';
 import { checkPackagedDirectories, findPurgedDirectories } from './packaged-directories.ts';
 
 const HOME = '/var/lib/zookeeper';

@@ -5,8 +5,8 @@ import { VERSION_DIRECTORY } from '../../datadir/zookeeper/directory.ts';
 import { USUAL_DIRECTORIES } from '../../datadir/zookeeper/misplaced.ts';
 import { type Disk, DiskError } from '../../io/disk.ts';
 import type { Condition } from '../../server/service/state.ts';
+import { readMarker } from '../../storage/directory/marker.ts';
 import { pathsOf } from '../../storage/files.ts';
-import { readMarker } from '../../storage/marker.ts';
 import type { Platform } from '../io.ts';
 
 /** Debian's script, which stays after `apt remove`. A purge runs it, and it deletes `PURGED`. */

@@ -6,10 +6,10 @@ import { VERSION_DIRECTORY, zooKeeperDirectories } from '../../datadir/zookeeper
 import { ZooKeeperReader, type ZooKeeperStatus } from '../../datadir/zookeeper/reader.ts';
 import type { Disk } from '../../io/disk.ts';
 import { isVoter } from '../../protocol/ensemble-text.ts';
+import { findZooKeeperData } from '../../storage/directory/inventory.ts';
+import { ignoredZooKeeperFiles } from '../../storage/directory/unloaded-data.ts';
 import type { StorageError } from '../../storage/errors.ts';
 import { listIfThere } from '../../storage/files.ts';
-import { findZooKeeperData } from '../../storage/inventory.ts';
-import { ignoredZooKeeperFiles } from '../../storage/unloaded-data.ts';
 import type { Platform, TestSettings } from '../io.ts';
 
 const MIB = 1_048_576;

@@ -2,9 +2,9 @@ import { unusable } from '../../datadir/unusable.ts';
 import type { ZooKeeperReader } from '../../datadir/zookeeper/reader.ts';
 import { sleep } from '../../io/clock.ts';
 import { type Disk, isDiskError } from '../../io/disk.ts';
+import { readMarker, writeMarker } from '../../storage/directory/marker.ts';
 import { StorageError } from '../../storage/errors.ts';
 import { pathsOf, removeIfThere } from '../../storage/files.ts';
-import { readMarker, writeMarker } from '../../storage/marker.ts';
 import type { Platform } from '../io.ts';
 import { removeStaleStage, type TakeOverSnapshotStager } from './stage.ts';
 

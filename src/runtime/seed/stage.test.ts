@@ -22,8 +22,8 @@ import { NodeChecksums } from '../../io/node/checksums.ts';
 import { NodeSecrets } from '../../io/node/secrets.ts';
 import type { State } from '../../state/state.ts';
 import { nextInPreorder } from '../../state/tree/preorder.ts';
-import { readSnapshotInfo } from '../../storage/snapshot-file.ts';
-import { readSlices } from '../../storage/snapshot-reader.ts';
+import { readSnapshotInfo } from '../../storage/snapshots/snapshot-file.ts';
+import { readSlices } from '../../storage/snapshots/snapshot-reader.ts';
 import { TakeOverSnapshotStager } from './stage.ts';
 
 const [checksums, secrets] = [new NodeChecksums(), new NodeSecrets()];

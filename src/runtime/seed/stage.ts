@@ -17,7 +17,7 @@ import {
 import { sleep } from '../../io/clock.ts';
 import type { Disk } from '../../io/disk.ts';
 import { pathsOf, removeIfThere } from '../../storage/files.ts';
-import { StagedSnapshot } from '../../storage/staged-snapshot.ts';
+import { StagedSnapshot } from '../../storage/snapshots/staged-snapshot.ts';
 import type { Platform } from '../io.ts';
 
 const MIB = 1_048_576;

@@ -11,10 +11,15 @@ import type { ZooKeeperReader, ZooKeeperStatus } from '../../datadir/zookeeper/r
 import type { Disk } from '../../io/disk.ts';
 import { isVoter } from '../../protocol/ensemble-text.ts';
 import { CredentialsError } from '../../security/tls/credentials-error.ts';
+import { removeIdentity } from '../../storage/directory/identity.ts';
+import {
+  fencePath,
+  readFence,
+  removeFence,
+  writeFence,
+} from '../../storage/directory/zookeeper-fence.ts';
 import type { StorageError } from '../../storage/errors.ts';
 import { pathsOf } from '../../storage/files.ts';
-import { removeIdentity } from '../../storage/identity.ts';
-import { fencePath, readFence, removeFence, writeFence } from '../../storage/zookeeper-fence.ts';
 import type { ClientListener } from '../client-listener.ts';
 import type { Platform, StartupResults, TestSettings } from '../io.ts';
 import type { Offer } from './bootstrap.ts';

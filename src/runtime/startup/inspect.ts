@@ -7,21 +7,21 @@ import { isSettingAside } from '../../datadir/set-aside.ts';
 import { zooKeeperDirectories } from '../../datadir/zookeeper/directory.ts';
 import { findMisplacedData, type MisplacedData } from '../../datadir/zookeeper/misplaced.ts';
 import { type Disk, isDiskError } from '../../io/disk.ts';
-import type { StorageError } from '../../storage/errors.ts';
-import { pathsOf } from '../../storage/files.ts';
-import { hasRunAsMember, readInheritedLines } from '../../storage/inherited-lines.ts';
+import { hasRunAsMember, readInheritedLines } from '../../storage/directory/inherited-lines.ts';
 import {
   type DataFile,
   findQuollData,
   findZooKeeperData,
   type InventoryIo,
-} from '../../storage/inventory.ts';
-import { readJoined } from '../../storage/joined.ts';
-import { readPublishedLine } from '../../storage/published-line.ts';
-import { isFormatted } from '../../storage/superblock.ts';
-import { unfinishedCommand } from '../../storage/unfinished.ts';
-import { misplacedZooKeeperError, zooKeeperFileIn } from '../../storage/unloaded-data.ts';
-import type { Fence } from '../../storage/zookeeper-fence.ts';
+} from '../../storage/directory/inventory.ts';
+import { readJoined } from '../../storage/directory/joined.ts';
+import { readPublishedLine } from '../../storage/directory/published-line.ts';
+import { unfinishedCommand } from '../../storage/directory/unfinished.ts';
+import { misplacedZooKeeperError, zooKeeperFileIn } from '../../storage/directory/unloaded-data.ts';
+import type { Fence } from '../../storage/directory/zookeeper-fence.ts';
+import type { StorageError } from '../../storage/errors.ts';
+import { pathsOf } from '../../storage/files.ts';
+import { isFormatted } from '../../storage/superblock/superblock.ts';
 import type { Platform } from '../io.ts';
 import { isCancellable } from '../seed/cancel.ts';
 import { type FencedEnd, readFencedEnd } from '../seed/late-writes.ts';

@@ -10,9 +10,11 @@ import { TransactionLogBuilder, writeFiles } from '../../datadir/zookeeper/testi
 import { SimDisk } from '../../io/memory/disk.ts';
 import { NodeSecrets } from '../../io/node/secrets.ts';
 import { State } from '../../state/state.ts';
-import { checkStorage } from '../../storage/check.ts';
+import { checkStorage } from '../../storage/checking/check.ts';
+import { takeInventory } from '../../storage/directory/inventory.ts';
+import { strayFiles } from '../../storage/directory/unloaded-data.ts';
+import { writeFence } from '../../storage/directory/zookeeper-fence.ts';
 import { pathsOf } from '../../storage/files.ts';
-import { takeInventory } from '../../storage/inventory.ts';
 import {
   append,
   checksums,
@@ -22,8 +24,6 @@ import {
   runUntilCrash,
   snapshotAtTail,
 } from '../../storage/storage.test-helper.ts';
-import { strayFiles } from '../../storage/unloaded-data.ts';
-import { writeFence } from '../../storage/zookeeper-fence.ts';
 import { inspectDirectory } from './inspect.ts';
 import { configWith, THREE } from './plan.test-helper.ts';
 import { planStart } from './plan.ts';

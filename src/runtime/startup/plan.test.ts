@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { SPENT } from '../../cluster/bootstrap/seeds.ts';
 import { SimDisk } from '../../io/memory/disk.ts';
-import { writeMarker } from '../../storage/marker.ts';
+import { writeMarker } from '../../storage/directory/marker.ts';
 import { checksums } from '../../storage/storage.test-helper.ts';
 import { type DirectoryContents, inspectDirectory, NOTHING_FOUND } from './inspect.ts';
 import { configWith, THREE } from './plan.test-helper.ts';

@@ -6,10 +6,10 @@ import { unusable } from '../../datadir/unusable.ts';
 import { describeMisplaced } from '../../datadir/zookeeper/misplaced.ts';
 import { DiskError } from '../../io/disk.ts';
 import { type JoinAddress, parseJoinAddress } from '../../protocol/join-address.ts';
+import { unfinishedError } from '../../storage/directory/unfinished.ts';
+import { orphanError, zooKeeperDataError } from '../../storage/directory/unloaded-data.ts';
 import type { StorageError } from '../../storage/errors.ts';
 import { pathsOf } from '../../storage/files.ts';
-import { unfinishedError } from '../../storage/unfinished.ts';
-import { orphanError, zooKeeperDataError } from '../../storage/unloaded-data.ts';
 import { twoHistoriesError } from '../seed/preflight.ts';
 import type { DirectoryContents } from './inspect.ts';
 

@@ -1,8 +1,8 @@
 import type { ServerConfig } from '../../config/server-config.ts';
 import { DiskError } from '../../io/disk.ts';
+import { takeInventory } from '../../storage/directory/inventory.ts';
+import { strayFiles } from '../../storage/directory/unloaded-data.ts';
 import { pathsOf } from '../../storage/files.ts';
-import { takeInventory } from '../../storage/inventory.ts';
-import { strayFiles } from '../../storage/unloaded-data.ts';
 import type { Platform } from '../io.ts';
 
 const STRAY =

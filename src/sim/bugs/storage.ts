@@ -57,7 +57,7 @@ export const STORAGE_BUGS: readonly PlantedBug[] = [
     name: 'acknowledges before the sync',
     layer,
     breaks: 'fsync before acknowledging; etcd #14370',
-    edits: [edit('storage/preallocator.ts', "forceSync ? 'writeDurable' : 'write'", "'write'")],
+    edits: [edit('storage/log/preallocator.ts', "forceSync ? 'writeDurable' : 'write'", "'write'")],
     focus: PROCESSES_DIE,
   },
   {
@@ -66,7 +66,7 @@ export const STORAGE_BUGS: readonly PlantedBug[] = [
     breaks: "Rebello et al., ATC'20",
     edits: [
       edit(
-        'storage/log-opening.ts',
+        'storage/recovery/log-opener.ts',
         'await renewLastWrite(reserve, first, lastWriteOffset);',
         'void renewLastWrite;',
       ),
@@ -88,7 +88,7 @@ export const STORAGE_BUGS: readonly PlantedBug[] = [
     breaks: 'phase 1 adopts one whole log suffix',
     edits: [
       edit(
-        'storage/adoption.ts',
+        'storage/log/adoption.ts',
         'await superblock.update({ state, ...health, adoption: pending });',
         'await superblock.update({ state, ...health });',
       ),
@@ -151,7 +151,7 @@ export const STORAGE_BUGS: readonly PlantedBug[] = [
     isFast: true,
     layer,
     breaks: 'a bad sector is repaired while the data is still in memory',
-    edits: [edit('storage/scrubber.ts', "'readDevice'", "'read'")],
+    edits: [edit('storage/checking/scrubber.ts', "'readDevice'", "'read'")],
     scenario: 'bad-sector',
   },
   {

@@ -21,6 +21,6 @@ export const TAKE_OVER_BUGS: readonly PlantedBug[] = [
     name: 'the preloaded snapshot is not synced',
     isFast: false,
     breaks: 'acknowledged writes depend only on durable state',
-    edits: [edit('storage/staged-snapshot.ts', 'await this.file.sync();', '')],
+    edits: [edit('storage/snapshots/staged-snapshot.ts', 'await this.file.sync();', '')],
   },
 ];

@@ -63,7 +63,9 @@ export const VERDICT_BUGS: readonly PlantedBug[] = [
     ...after(['swappedDirectories'], 1),
     name: 'a server with swapped directories starts empty',
     breaks: HEALTHY,
-    edits: [edit('storage/unloaded-data.ts', 'const [first] = files;', 'const [first] = [];')],
+    edits: [
+      edit('storage/directory/unloaded-data.ts', 'const [first] = files;', 'const [first] = [];'),
+    ],
     isFast: true,
   },
   {

@@ -1,7 +1,7 @@
 import { strictEqual } from 'node:assert';
 import type { ProcessStatus } from '../../admin/process-status.ts';
 import { Err } from '../../protocol/constants.ts';
-import type { Segment } from '../../storage/segment.ts';
+import type { Segment } from '../../storage/log/segment-file.ts';
 import type { Storage } from '../../storage/storage.ts';
 import type { SimServer } from '../server.ts';
 import { DiskBench } from './disks.test-helper.ts';

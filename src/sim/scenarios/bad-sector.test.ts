@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { checkStorage } from '../../storage/check.ts';
+import { checkStorage } from '../../storage/checking/check.ts';
 import { checksums } from '../../storage/storage.test-helper.ts';
 import { BadSectorRun, SECTORS } from './bad-sector.test-helper.ts';
 import { reasonsOf } from './disks.test-helper.ts';

@@ -11,7 +11,7 @@ import type { Stream } from '../../io/network.ts';
 import { sessionPassword } from '../../protocol/session-password.ts';
 import type { SessionId } from '../../replica/sessions/session-ids.ts';
 import { requestCutover } from '../../runtime/seed/preload.ts';
-import { fencePath } from '../../storage/zookeeper-fence.ts';
+import { fencePath } from '../../storage/directory/zookeeper-fence.ts';
 import type { Bucket } from '../archive/bucket.ts';
 import { CLIENT_PORT } from '../config.ts';
 import type { ServerSetup, SimServer } from '../server.ts';

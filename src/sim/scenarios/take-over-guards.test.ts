@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { TransactionLogBuilder, writeFiles } from '../../datadir/zookeeper/testing/history.ts';
 import { cancelTakeOver } from '../../runtime/seed/cancel.ts';
-import { fencePath } from '../../storage/zookeeper-fence.ts';
+import { fencePath } from '../../storage/directory/zookeeper-fence.ts';
 import type { SimServer } from '../server.ts';
 import { crashPoints, Migration } from './migration.test-helper.ts';
 

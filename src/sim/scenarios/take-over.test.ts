@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { fuzzCount } from '../../base/testing/runs.test-helper.ts';
 import { TransactionLogBuilder, writeFiles } from '../../datadir/zookeeper/testing/history.ts';
 import { requestCutover } from '../../runtime/seed/preload.ts';
-import { fencePath, readFence } from '../../storage/zookeeper-fence.ts';
+import { fencePath, readFence } from '../../storage/directory/zookeeper-fence.ts';
 import { CLIENT_PORT } from '../config.ts';
 import type { SimServer } from '../server.ts';
 import { crashPoints, HTTP_OPENED, Migration } from './migration.test-helper.ts';

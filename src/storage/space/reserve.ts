@@ -1,0 +1,97 @@
+import { type Disk, type DiskFile, isDiskError } from '../../io/disk.ts';
+import { createAtomically, listIfThere, writeAll, writeZeros } from '../files.ts';
+import type { SpaceReclaimer } from './reclaimer.ts';
+
+const NAME = 'reserve';
+
+/**
+ * A file of zeros that is deleted when the disk is full. Freeing space by trimming the log needs a
+ * snapshot, which itself needs space. Each directory has a reserve, because the log may be on its
+ * own volume.
+ */
+export class DiskSpaceReserve {
+  private readonly disk: Disk;
+  private readonly directories: ReadonlySet<string>;
+  readonly bytes: number;
+  /** The history goes before the reserve. Null if none is kept. */
+  readonly reclaimer: SpaceReclaimer | null;
+  /** How often the file has been deleted to free its space. */
+  private releases = 0;
+  /** The latest creation or deletion of the file. They run one at a time. */
+  private change: Promise<void> = Promise.resolve();
+
+  constructor(
+    disk: Disk,
+    directories: readonly string[],
+    bytes: number,
+    reclaimer: SpaceReclaimer | null = null,
+  ) {
+    this.reclaimer = reclaimer;
+    this.disk = disk;
+    this.directories = new Set(directories);
+    this.bytes = bytes;
+  }
+
+  async existsIn(directory: string): Promise<boolean> {
+    return (await listIfThere(this.disk, directory)).includes(NAME);
+  }
+
+  /** Creates the reserve if it is missing. Throws ENOSPC if the disk is too full. */
+  hold(): Promise<void> {
+    return this.inTurn(async () => {
+      if (this.bytes === 0) return;
+      for (const directory of this.directories) {
+        if (!(await this.existsIn(directory))) await this.create(directory);
+      }
+    });
+  }
+
+  /** Deletes the reserve. Returns true if it existed. */
+  async release(): Promise<boolean> {
+    let had = false;
+    await this.inTurn(async () => {
+      for (const directory of this.directories) {
+        if (!(await this.existsIn(directory))) continue;
+        await this.disk.remove(`${directory}/${NAME}`);
+        await this.disk.syncDirectory(directory);
+        had = true;
+      }
+      if (had) this.releases++;
+    });
+    return had;
+  }
+
+  /** Writes all the buffers, releasing the reserve if the disk is full. */
+  write(file: DiskFile, buffers: readonly Uint8Array[], position: number): Promise<void> {
+    return this.spend(() => writeAll(file, buffers, position));
+  }
+
+  /** Runs `work`, which must be repeatable. On ENOSPC, releases the reserve and retries once. */
+  async spend<T>(work: () => Promise<T>): Promise<T> {
+    const { releases } = this;
+    try {
+      return await this.spare(work);
+    } catch (error) {
+      if (!isDiskError(error, 'ENOSPC')) throw error;
+      await this.release();
+      // Retry if this call or a concurrent one released the reserve.
+      if (this.releases === releases) throw error;
+      return work();
+    }
+  }
+
+  /** Runs `work`, which must be repeatable, in the history's space but not in the reserve's. */
+  spare<T>(work: () => Promise<T>): Promise<T> {
+    return this.reclaimer === null ? work() : this.reclaimer.retry(work);
+  }
+
+  private create(directory: string): Promise<void> {
+    return createAtomically(this.disk, directory, NAME, (file) => writeZeros(file, 0, this.bytes));
+  }
+
+  private inTurn(work: () => Promise<void>): Promise<void> {
+    const turn = this.change.then(work);
+    this.change = turn.catch(() => {});
+    return turn;
+  }
+}
