@@ -2,9 +2,9 @@ import { ACLS_BYTES_MAX, GUARD_CLIENT_SHARE, GUARDS_MAX } from '../base/limits.t
 import type { Clock } from '../io/clock.ts';
 import type { TlsStatus } from '../io/transport-security.ts';
 import type { ServerContext } from '../server/context.ts';
+import { changeStreamBytesMax } from '../server/limits/watch-limits.ts';
 import { LIMITS, type LimitName } from '../server/service/limits.ts';
 import type { Condition } from '../server/service/state.ts';
-import { changeStreamBytesMax } from '../server/watch-limits.ts';
 
 /** A limit counts as reached for this long after a refusal, so that a poll does not miss it. */
 const FULL_FOR_MS = 60_000;

@@ -32,7 +32,7 @@ const NEEDS_NO_ACTION = [
 const CHOSEN = [
   'server/keeper/large-frame.ts: message',
   'server/policy/monitor.ts: messageOf(what)',
-  'server/rejected-client-logger.ts: wrongProtocol',
+  'server/accept/rejected-client-logger.ts: wrongProtocol',
 ];
 
 /** Other calls whose message is not a constant of their file. */
@@ -44,8 +44,8 @@ const INDIRECT = [
   'runtime/archive/bootstrap-gate.ts: message',
   'runtime/seed/late-writes.ts: message',
   'runtime/seed/running-zookeeper-detector.ts: message',
-  'server/rejected-client-logger.ts: message',
-  'server/watch-limits.ts: message',
+  'server/accept/rejected-client-logger.ts: message',
+  'server/limits/watch-limits.ts: message',
   // They log the message of a reason, which has an entry.
   'admin/service-log.ts: message',
   'runtime/lineage/lineage.ts: message',

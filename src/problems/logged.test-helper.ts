@@ -105,7 +105,7 @@ export function loggedIn(file: string, text: string): Logged[] {
     .filter(({ type }) => type === 'CallExpression')
     .flatMap((call) => {
       const isOwn =
-        file === 'server/rejected-client-logger.ts' && textOf(call.callee) === 'this.log';
+        file === 'server/accept/rejected-client-logger.ts' && textOf(call.callee) === 'this.log';
       return (isOwn ? call.arguments?.[0] : messageArgument(call, textOf)) ?? [];
     })
     .flatMap((argument) =>

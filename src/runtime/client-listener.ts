@@ -5,7 +5,7 @@ import type { Disk } from '../io/disk.ts';
 import { ListenerSet } from '../io/listener-set.ts';
 import type { AcceptStream, Stream, StreamHandler } from '../io/network.ts';
 import { type ClientAddress, isWildcardHost, type ServerLine } from '../protocol/server-line.ts';
-import type { OperatorHandler } from '../server/operator-request.ts';
+import type { OperatorHandler } from '../server/accept/operator-request.ts';
 import { StartupConnection } from '../server/startup-connection.ts';
 import type { Platform, StartupResults } from './io.ts';
 import { syncLocalAccess, writeLocalAccess } from './local-access.ts';

@@ -624,16 +624,16 @@ const ELSEWHERE: Readonly<Record<string, string>> = {
   'server.<id>': 'below',
   dynamicConfigFile: 'below',
   'datadir.autocreate': 'below',
-  connection_throttle_drop_decrease: 'src/server/connection-throttle.test.ts',
-  connection_throttle_decrease_ratio: 'src/server/connection-throttle.test.ts',
+  connection_throttle_drop_decrease: 'src/server/accept/connection-throttle.test.ts',
+  connection_throttle_decrease_ratio: 'src/server/accept/connection-throttle.test.ts',
   ...Object.fromEntries(ENSEMBLE_KEYS.map((key) => [key, 'src/runtime/ensemble-keys.test.ts'])),
   ...Object.fromEntries(GOSSIP_KEYS.map((key) => [key, 'src/runtime/gossip.test.ts'])),
   ...Object.fromEntries(
     sasl.keys
       .filter(({ status }) => status === 'honoured')
-      .map(({ name }) => [name, 'src/server/sasl-exchange.test.ts']),
+      .map(({ name }) => [name, 'src/server/auth/sasl-exchange.test.ts']),
   ),
-  'authProvider.<n>': 'src/server/sasl-exchange.test.ts',
+  'authProvider.<n>': 'src/server/auth/sasl-exchange.test.ts',
   ...Object.fromEntries(archive.keys.map(({ name }) => [name, 'src/cli/backup/archive.test.ts'])),
   'quoll.electionTimeoutMs': 'src/sim/scenarios/pace.test.ts',
   'quoll.heartbeatIntervalMs': 'src/sim/scenarios/pace.test.ts',

@@ -13,7 +13,7 @@ import { encodeHello, Purpose } from '../cluster/transport/hello.ts';
 import { NodeChecksums } from '../io/node/checksums.ts';
 import { Op } from '../protocol/constants.ts';
 import { EXPIRED, TestCa } from '../security/tls/certificates.test-helper.ts';
-import { encodeOperatorRequest } from '../server/operator-request.ts';
+import { encodeOperatorRequest } from '../server/accept/operator-request.ts';
 import { pathBody, setBody } from '../server/server.test-helper.ts';
 import { ensembleOf, type TestEnsemble } from '../test-kit/ensemble.test-helper.ts';
 import { freePorts, type TestRun } from '../test-kit/running-server.test-helper.ts';

@@ -5,8 +5,16 @@ import {
   OUTPUT_PART_BYTES,
 } from '../base/limits.ts';
 import { AddWatchMode, Op, Xid } from '../protocol/constants.ts';
-import { create, family, get, list, serverAfter, set, times } from './large-replies.test-helper.ts';
-import { WRITE_COST_BYTES } from './send-queue.ts';
+import {
+  create,
+  family,
+  get,
+  list,
+  serverAfter,
+  set,
+  times,
+} from './output/large-replies.test-helper.ts';
+import { WRITE_COST_BYTES } from './output/send-queue.ts';
 import { replies, request } from './server.test-helper.ts';
 import type { TestServer } from './test-server.test-helper.ts';
 

@@ -4,11 +4,11 @@ import type { AttachedClient, SessionAttachment } from '../replica/sessions/atta
 import type { Identities } from '../state/identities.ts';
 import type { ReadCaller } from '../state/state-reader.ts';
 import type { TrialFailure } from '../state/trial.ts';
-import type { Certificate } from './auth.ts';
-import type { PendingRequests } from './pending.ts';
+import type { Certificate } from './auth/auth.ts';
+import type { PendingRequests } from './dispatch/pending.ts';
+import type { ReplyWriter } from './output/reply-writer.ts';
 import type { TenantAccount } from './policy/accounts.ts';
 import type { ClientUseRecord } from './policy/use-record.ts';
-import type { ReplyWriter } from './replies.ts';
 import type { Services } from './services.ts';
 
 /** Closing a connection's socket, in the units of `Work`. */

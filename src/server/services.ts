@@ -11,23 +11,23 @@ import type { Replica } from '../replica/replica.ts';
 import type { SaslService } from '../security/sasl/service.ts';
 import type { Policy } from '../state/policy/policy.ts';
 import type { State } from '../state/state.ts';
+import type { ConnectionThrottle } from './accept/connection-throttle.ts';
+import type { OperatorHandler } from './accept/operator-request.ts';
+import type { RejectedClientLogger } from './accept/rejected-client-logger.ts';
 import type { AuditLog } from './audit/audit-log.ts';
-import type { Authenticator } from './auth.ts';
-import type { ChildListCache } from './child-lists.ts';
-import type { ConnectionThrottle } from './connection-throttle.ts';
-import type { DisconnectedReaders } from './disconnected-readers.ts';
+import type { Authenticator } from './auth/auth.ts';
+import type { InFlightRequests } from './dispatch/pending.ts';
 import type { ExpiryLog } from './expiry/expiry-log.ts';
 import type { LargeReadScheduler } from './keeper/large-reads.ts';
-import type { LargeMessageMonitor } from './large-messages.ts';
-import type { OperatorHandler } from './operator-request.ts';
-import type { OutputPool } from './output-pool.ts';
-import type { InFlightRequests } from './pending.ts';
+import type { LargeMessageMonitor } from './monitoring/large-messages.ts';
+import type { ServerCounters, TrafficStats } from './monitoring/stats.ts';
+import type { ChildListCache } from './output/child-lists.ts';
+import type { DisconnectedReaders } from './output/disconnected-readers.ts';
+import type { OutputPool } from './output/output-pool.ts';
+import type { SendQueue } from './output/send-queue.ts';
 import type { TenantAccounts } from './policy/accounts.ts';
 import type { PolicyMonitor } from './policy/monitor.ts';
-import type { RejectedClientLogger } from './rejected-client-logger.ts';
-import type { SendQueue } from './send-queue.ts';
 import type { ServiceState } from './service/state.ts';
-import type { ServerCounters, TrafficStats } from './stats.ts';
 
 /** What a server is configured to allow. */
 export interface ServerLimits {

@@ -1,7 +1,7 @@
 import type { AcceptStream, Stream, StreamHandler } from '../io/network.ts';
-import { readWord, type WordHandler } from './handshake.ts';
-import { InputBuffer } from './input.ts';
-import { type OperatorHandler, readOperatorRequest } from './operator-request.ts';
+import { readWord, type WordHandler } from './accept/handshake.ts';
+import { type OperatorHandler, readOperatorRequest } from './accept/operator-request.ts';
+import { InputBuffer } from './input/input.ts';
 
 export interface StartupConnectionOptions {
   readonly answerWord: WordHandler;

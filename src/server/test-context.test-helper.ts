@@ -6,22 +6,22 @@ import { type Logger, silentLogger } from '../io/logger.ts';
 import type { Secrets } from '../io/secrets.ts';
 import { SlicedWorkQueue } from '../io/slices.ts';
 import type { Replica } from '../replica/replica.ts';
-import { Authenticator } from './auth.ts';
-import { ChildListCache } from './child-lists.ts';
-import { ConnectionThrottle } from './connection-throttle.ts';
+import { ConnectionThrottle } from './accept/connection-throttle.ts';
+import { RejectedClientLogger } from './accept/rejected-client-logger.ts';
+import { Authenticator } from './auth/auth.ts';
 import type { ServerContext, ServerLimits } from './context.ts';
-import { DisconnectedReaders } from './disconnected-readers.ts';
+import { InFlightRequests } from './dispatch/pending.ts';
 import { ExpiryLog } from './expiry/expiry-log.ts';
 import { LargeReadScheduler } from './keeper/large-reads.ts';
-import { LargeMessageMonitor } from './large-messages.ts';
-import { OutputPool } from './output-pool.ts';
-import { InFlightRequests } from './pending.ts';
+import { LargeMessageMonitor } from './monitoring/large-messages.ts';
+import { ServerCounters, TrafficStats } from './monitoring/stats.ts';
+import { ChildListCache } from './output/child-lists.ts';
+import { DisconnectedReaders } from './output/disconnected-readers.ts';
+import { OutputPool } from './output/output-pool.ts';
+import { SendQueue } from './output/send-queue.ts';
 import { TenantAccounts } from './policy/accounts.ts';
 import { PolicyMonitor } from './policy/monitor.ts';
-import { RejectedClientLogger } from './rejected-client-logger.ts';
-import { SendQueue } from './send-queue.ts';
 import { HEALTHY, serviceState } from './service/state.ts';
-import { ServerCounters, TrafficStats } from './stats.ts';
 
 export const THROTTLE_OFF: ConnectionThrottleLimits = {
   tokens: 0,

@@ -1,7 +1,7 @@
 import type { Socket } from 'node:net';
 import { Op } from '../../src/protocol/constants.ts';
 import { traitsOf } from '../../src/protocol/traits.ts';
-import { readOperatorRequest } from '../../src/server/operator-request.ts';
+import { readOperatorRequest } from '../../src/server/accept/operator-request.ts';
 import { framed, onFrames, TcpProxy } from '../../src/test-kit/tcp-proxy.test-helper.ts';
 
 /** `drop` and `loseReply` end the connection: before the server gets the write, or afterwards. */

@@ -30,8 +30,14 @@ import {
   TRACE,
   withKeeperWrites,
 } from '../../src/server/keeper/keeper.test-helper.ts';
-import { create, family, get, set, times } from '../../src/server/large-replies.test-helper.ts';
-import { OutputPool } from '../../src/server/output-pool.ts';
+import {
+  create,
+  family,
+  get,
+  set,
+  times,
+} from '../../src/server/output/large-replies.test-helper.ts';
+import { OutputPool } from '../../src/server/output/output-pool.ts';
 import { request } from '../../src/server/server.test-helper.ts';
 import { TestServer } from '../../src/server/test-server.test-helper.ts';
 

@@ -13,7 +13,7 @@ import {
 import type { EnsembleUse, ServerUse, UseDetail } from '../../protocol/use.ts';
 import type { SessionId } from '../../replica/sessions/session-ids.ts';
 import type { ServerContext } from '../../server/context.ts';
-import type { LargeMessage } from '../../server/large-messages.ts';
+import type { LargeMessage } from '../../server/monitoring/large-messages.ts';
 import { reportUse } from '../../server/policy/ephemeral-use.ts';
 import { countImported, impactOf } from '../../server/policy/impact.ts';
 import { Identities } from '../../state/identities.ts';

@@ -1,7 +1,7 @@
 // What one server knows of its own clients.
 import { longText } from '../../base/format.ts';
 import { each, type Work } from '../../io/slices.ts';
-import { identityText } from '../../server/auth.ts';
+import { identityText } from '../../server/auth/auth.ts';
 import type { Connection } from '../../server/connection.ts';
 import type { ServerContext } from '../../server/context.ts';
 import {

@@ -1,6 +1,6 @@
 import type { Restriction } from '../../protocol/use.ts';
-import type { LargeMessage } from '../../server/large-messages.ts';
-import type { ConnectionWait } from '../../server/waits.ts';
+import type { ConnectionWait } from '../../server/input/waits.ts';
+import type { LargeMessage } from '../../server/monitoring/large-messages.ts';
 
 /** What clients use. Rates are per second. */
 export interface LoadFigures {

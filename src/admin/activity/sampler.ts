@@ -4,7 +4,7 @@ import { Op } from '../../protocol/constants.ts';
 import { traitsOf } from '../../protocol/traits.ts';
 import type { Connection } from '../../server/connection.ts';
 import type { ServerContext } from '../../server/context.ts';
-import { peekPath } from '../../server/read-sampling.ts';
+import { peekPath } from '../../server/monitoring/read-sampling.ts';
 import { type LoadFigures, noLoad } from './report.ts';
 
 const WINDOW_MS = 1_000;

@@ -1,6 +1,6 @@
 import { longText } from '../../base/format.ts';
+import type { WordResponse } from '../../server/accept/handshake.ts';
 import type { Connection } from '../../server/connection.ts';
-import type { WordResponse } from '../../server/handshake.ts';
 import { javaAddressText, zxidHex } from './format.ts';
 import { operationTag } from './last-operation.ts';
 import { ResponseLines } from './response-lines.ts';

@@ -1,7 +1,7 @@
 import { longText } from '../../base/format.ts';
+import type { WordResponse } from '../../server/accept/handshake.ts';
 import type { Connection } from '../../server/connection.ts';
 import type { ServerContext } from '../../server/context.ts';
-import type { WordResponse } from '../../server/handshake.ts';
 import { ephemeralsOf } from '../../state/ephemerals.ts';
 import { dateText, javaAddressText } from './format.ts';
 import { ResponseLines } from './response-lines.ts';

@@ -1,6 +1,6 @@
+import type { WordResponse } from '../../server/accept/handshake.ts';
 import type { Connection } from '../../server/connection.ts';
 import type { ServerContext } from '../../server/context.ts';
-import type { WordResponse } from '../../server/handshake.ts';
 import { hasReason, lacksDiskSpace } from '../../server/service/state.ts';
 import { nodeCount, outstandingRequests } from '../metrics/figures.ts';
 import type { ServerStatus } from '../status.ts';

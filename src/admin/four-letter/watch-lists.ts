@@ -1,8 +1,8 @@
 import { longText } from '../../base/format.ts';
 import { DATA_TABLE } from '../../replica/watches/watcher.ts';
+import type { WordResponse } from '../../server/accept/handshake.ts';
 import type { Connection } from '../../server/connection.ts';
 import type { ServerContext } from '../../server/context.ts';
-import type { WordResponse } from '../../server/handshake.ts';
 import { ResponseLines } from './response-lines.ts';
 
 /** `wchs`. Like the other two it covers only the data table, as ZooKeeper does. */

@@ -1,6 +1,6 @@
 import { ACCESS, WORDS_OF_ALL_TENANTS } from '../../security/access.ts';
+import type { WordResponse } from '../../server/accept/handshake.ts';
 import type { Connection } from '../../server/connection.ts';
-import type { WordResponse } from '../../server/handshake.ts';
 import type { ServerStatus } from '../status.ts';
 import {
   configurationText,

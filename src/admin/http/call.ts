@@ -2,7 +2,7 @@ import type { ServerResponse } from 'node:http';
 import type { AdminConfig } from '../../config/http-config.ts';
 import { Err, Op } from '../../protocol/constants.ts';
 import type { AccessRequirement } from '../../security/access.ts';
-import { reportAuthFailure } from '../../server/auth-requests.ts';
+import { reportAuthFailure } from '../../server/auth/auth-requests.ts';
 import { type ConcurrencyLimit, RESERVE_SHARE } from './concurrency-limit.ts';
 import { HttpError, httpFailureOf } from './errors.ts';
 import { checkHost, checkOrigin, principalOf } from './guards.ts';

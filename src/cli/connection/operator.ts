@@ -9,7 +9,7 @@ import type {
   OperatorResults,
   OperatorStatus,
 } from '../../runtime/operator/messages.ts';
-import { encodeOperatorRequest } from '../../server/operator-request.ts';
+import { encodeOperatorRequest } from '../../server/accept/operator-request.ts';
 import { CommandError, InvocationError } from '../exit-code.ts';
 import type { Stdio } from '../stdio.ts';
 import type { Terminal } from '../terminal.ts';

@@ -11,7 +11,7 @@ import {
   localAccessPath,
   parseLocalAccess,
 } from '../../runtime/local-access.ts';
-import { encodeOperatorRequest } from '../../server/operator-request.ts';
+import { encodeOperatorRequest } from '../../server/accept/operator-request.ts';
 import { identityOf } from '../configuration/fingerprint.ts';
 import { askWord } from '../connection/ask-word.ts';
 import { loadDialer } from '../connection/load.ts';

@@ -7,7 +7,7 @@ import { startServer } from '../../entry/server.ts';
 import { silentLogger } from '../../io/logger.ts';
 import { fileQuestion, wholeFingerprint } from '../../runtime/file-identity.ts';
 import { localAccessPath } from '../../runtime/local-access.ts';
-import { encodeOperatorRequest } from '../../server/operator-request.ts';
+import { encodeOperatorRequest } from '../../server/accept/operator-request.ts';
 import { freePorts, newDirectory } from '../../test-kit/running-server.test-helper.ts';
 import { createCertificates } from '../configuration/certs.ts';
 import { fingerprintOf, withFingerprint } from '../configuration/fingerprint.ts';

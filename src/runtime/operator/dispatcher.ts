@@ -9,8 +9,8 @@ import type {
 import { errorOf } from '../../base/error-of.ts';
 import { utf8Encode } from '../../base/utf8.ts';
 import type { ServerConfig } from '../../config/server-config.ts';
-import { Authenticator } from '../../server/auth.ts';
-import type { OperatorCaller } from '../../server/operator-request.ts';
+import type { OperatorCaller } from '../../server/accept/operator-request.ts';
+import { Authenticator } from '../../server/auth/auth.ts';
 import { Identities } from '../../state/identities.ts';
 import { authOptionsOf } from '../context.ts';
 import { describesServer, parseFileQuestion, wholeFingerprint } from '../file-identity.ts';

@@ -7,7 +7,7 @@ import type { Rejoining } from '../../cluster/lineage/rejoining.ts';
 import type { ConflictSide } from '../../cluster/lineage/sides.ts';
 import type { ArchiveConfig } from '../../config/archive-location.ts';
 
-/** The JSON of an operator request (`server/operator-request.ts`), without its credentials. */
+/** The JSON of an operator request (`server/accept/operator-request.ts`), without its credentials. */
 export type OperatorCommand =
   /** With `keep`, the server first asks its peers again, and says what that choice would do. */
   | { readonly command: 'status'; readonly keep?: Keep }

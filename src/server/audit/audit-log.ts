@@ -3,7 +3,7 @@ import type { SessionId } from '../../replica/sessions/session-ids.ts';
 import { CommandKind } from '../../state/command.ts';
 import { ANY_SASL_USER, type Identities, URI_SCHEME } from '../../state/identities.ts';
 import { type ApplyOutcome, ApplyVerdict } from '../../state/outcome.ts';
-import { visibleUser } from '../auth.ts';
+import { visibleUser } from '../auth/auth.ts';
 import { sessionText } from '../session-text.ts';
 import { type AuditOptions, EphemeralRecorder } from './ephemeral-recorder.ts';
 import { type AuditedRequest, describeOutcome, describeRequest } from './operations.ts';

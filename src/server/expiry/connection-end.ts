@@ -1,4 +1,4 @@
-import type { ConnectionWait } from '../waits.ts';
+import type { ConnectionWait } from '../input/waits.ts';
 
 /** A client waits at least a third of its timeout for a reply, so it outlasts a shorter delay. */
 const DELAY_TIMEOUT_SHARE = 1 / 4;

@@ -1,8 +1,8 @@
 import { addressText } from '../../base/format.ts';
 import type { Stream } from '../../io/network.ts';
 import type { Caller } from '../caller.ts';
-import { elapsedMs } from '../pending.ts';
-import type { ConnectionWait } from '../waits.ts';
+import { elapsedMs } from '../dispatch/pending.ts';
+import type { ConnectionWait } from '../input/waits.ts';
 import { type Closer, describeEnd } from './connection-end.ts';
 
 /** A gap in a client's input that was longer than its session timeout. */

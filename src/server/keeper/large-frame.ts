@@ -4,9 +4,9 @@ import { Err, Op } from '../../protocol/constants.ts';
 import { MultiScanner } from '../../protocol/multi-scanner.ts';
 import { writeErrorResult, writeMultiEnd } from '../../state/multi.ts';
 import type { Caller } from '../caller.ts';
-import { handleRequest } from '../dispatch.ts';
-import { noteRefusedFrame } from '../note-large.ts';
-import { summarizeFrame } from '../request-summary.ts';
+import { handleRequest } from '../dispatch/dispatch.ts';
+import { noteRefusedFrame } from '../monitoring/note-large.ts';
+import { summarizeFrame } from '../monitoring/request-summary.ts';
 
 const WRITE_TOO_LONG =
   'request rejected: it exceeds the size limit; send less data or raise jute.maxbuffer';

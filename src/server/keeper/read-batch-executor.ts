@@ -11,7 +11,7 @@ import {
   isAtTenantLimit,
   tenantWatchError,
   WATCH_REFUSED,
-} from '../watch-limits.ts';
+} from '../limits/watch-limits.ts';
 import type { Read } from './read-request.ts';
 
 /** Finding one znode takes about as long as encoding this many bytes. */

@@ -5,7 +5,7 @@ import { Err, Op } from '../../protocol/constants.ts';
 import { writeMultiEnd } from '../../state/multi.ts';
 import type { ReadCaller } from '../../state/state-reader.ts';
 import type { Caller } from '../caller.ts';
-import { sampleKeeperRead } from '../read-sampling.ts';
+import { sampleKeeperRead } from '../monitoring/read-sampling.ts';
 import type { SlicedRead } from './large-reads.ts';
 import { ReadBatchExecutor } from './read-batch-executor.ts';
 import { decodeReads, type Read } from './read-request.ts';

@@ -3,7 +3,7 @@ import { Err, Op } from '../../protocol/constants.ts';
 import type { Allowance } from '../../protocol/policy.ts';
 import { isNodeWrite } from '../../protocol/traits.ts';
 import type { ApplyOutcome } from '../../state/outcome.ts';
-import { identityText } from '../auth.ts';
+import { identityText } from '../auth/auth.ts';
 import type { Caller } from '../caller.ts';
 import type { Newcomer } from './cross-session-growth.ts';
 import { growthOf } from './growth.ts';

@@ -15,7 +15,7 @@ import type { Policy, Tenant } from '../../state/policy/policy.ts';
 import { findPath } from '../../state/policy/subtrees.ts';
 import { isSystemSubtree } from '../../state/policy/trie.ts';
 import { SEE } from '../../state/policy/trie-node.ts';
-import { visibleUser } from '../auth.ts';
+import { visibleUser } from '../auth/auth.ts';
 import type { Caller, ServerView } from '../caller.ts';
 import { pathUsage, tenantUsage } from './usage.ts';
 

@@ -3,7 +3,7 @@ import { silentLogger } from '../../io/logger.ts';
 import { SimClock } from '../../io/memory/clock.ts';
 import { CURRENT_MS } from '../../protocol/use.ts';
 import { Identities } from '../../state/identities.ts';
-import { RejectedClientLogger } from '../rejected-client-logger.ts';
+import { RejectedClientLogger } from '../accept/rejected-client-logger.ts';
 import { PolicyMonitor } from './monitor.ts';
 
 it('reports a new refusal after a flood of old ones, even if the list was never read', () => {

@@ -4,8 +4,8 @@ import type { SessionId } from '../../replica/sessions/session-ids.ts';
 import type { Identities } from '../../state/identities.ts';
 import type { Policy, Tenant } from '../../state/policy/policy.ts';
 import type { PolicyRefusal } from '../../state/policy/refusal.ts';
-import { identityText } from '../auth.ts';
-import type { RejectedClientLogger } from '../rejected-client-logger.ts';
+import type { RejectedClientLogger } from '../accept/rejected-client-logger.ts';
+import { identityText } from '../auth/auth.ts';
 import { sessionText } from '../session-text.ts';
 import { type ClientUseRecord, type Restricted, SubtreeUseRecorder } from './use-record.ts';
 

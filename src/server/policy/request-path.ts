@@ -5,7 +5,7 @@ import { Op, Perm } from '../../protocol/constants.ts';
 import type { NodeWriteOpcode } from '../../protocol/traits.ts';
 import { pathText } from '../../state/policy/refusal.ts';
 import { neededBy } from '../../state/policy/writes.ts';
-import { leadingPath } from '../request-summary.ts';
+import { leadingPath } from '../monitoring/request-summary.ts';
 import { forEachOperation } from './growth.ts';
 
 /**

@@ -12,7 +12,7 @@ import type { Identities } from '../../state/identities.ts';
 import type { UseSink } from '../../state/policy/refusal.ts';
 import type { Row } from '../../state/tree/layout.ts';
 import type { ZnodeReader } from '../../state/tree/znodes.ts';
-import { identityText } from '../auth.ts';
+import { identityText } from '../auth/auth.ts';
 import { TRIED_SHIFT, type UseBudget, UsedPathTree } from './use-tree.ts';
 
 /** A week and a day, so that a weekly job is never missing. */

@@ -7,8 +7,8 @@ import { neededBy } from '../../state/policy/writes.ts';
 import type { TrialFailure } from '../../state/trial.ts';
 import type { WriteRequest } from '../../state/write-request.ts';
 import type { Caller, Precheck } from '../caller.ts';
-import type { WriteReply } from '../replies.ts';
-import type { ConnectionWait } from '../waits.ts';
+import type { ConnectionWait } from '../input/waits.ts';
+import type { WriteReply } from '../output/reply-writer.ts';
 import { forEachOperation, growthOf } from './growth.ts';
 import { pathUsage } from './usage.ts';
 

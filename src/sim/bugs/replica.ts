@@ -91,7 +91,9 @@ export const REPLICA_BUGS: readonly PlantedBug[] = [
     name: 'sync is answered without asking anybody',
     layer,
     breaks: 'each read needs a fresh read index',
-    edits: [edit('server/dispatch.ts', "const waits = kind === 'sync' || (", 'const waits = (')],
+    edits: [
+      edit('server/dispatch/dispatch.ts', "const waits = kind === 'sync' || (", 'const waits = ('),
+    ],
     focus: {
       safetyMs: 4_000,
       steps: ['write', 'syncedRead'],
@@ -149,7 +151,7 @@ export const REPLICA_BUGS: readonly PlantedBug[] = [
     breaks: 'FIFO client order (ATC 2010, 2.3)',
     edits: [
       edit(
-        'server/dispatch.ts',
+        'server/dispatch/dispatch.ts',
         'if (caller.pending.count > 0) {',
         'if (caller.pending.count > 1_000) {',
       ),

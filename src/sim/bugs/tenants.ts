@@ -59,7 +59,11 @@ export const TENANT_BUGS: readonly PlantedBug[] = [
     edits: [
       edit('liveness/leases.ts', 'false;\n    this.noteActivity(lease, nowMs);', 'false;'),
       edit('liveness/leases.ts', 'nowMs;\n    this.noteActivity(lease, nowMs);', 'nowMs;'),
-      edit('server/out-of-order-ping-responder.ts', 'leases.noteActivity(attachment, nowMs);', ''),
+      edit(
+        'server/dispatch/out-of-order-ping-responder.ts',
+        'leases.noteActivity(attachment, nowMs);',
+        '',
+      ),
     ],
     // In an ensemble, waiting for the leader's confirmation renews the session too.
     focus: { ...held, servers: 1, faults: ['kill'] },
@@ -69,7 +73,11 @@ export const TENANT_BUGS: readonly PlantedBug[] = [
     layer: 'server',
     breaks: 'each request gets exactly one reply',
     edits: [
-      edit('server/out-of-order-ping-responder.ts', 'this.answered > this.deferred;', 'false;'),
+      edit(
+        'server/dispatch/out-of-order-ping-responder.ts',
+        'this.answered > this.deferred;',
+        'false;',
+      ),
     ],
     focus: held,
   },
@@ -79,7 +87,7 @@ export const TENANT_BUGS: readonly PlantedBug[] = [
     breaks: "a session's requests run in order",
     edits: [
       edit(
-        'server/frames.ts',
+        'server/input/frames.ts',
         'const input = this.input;\n    if (input.length > 0) {',
         'const input = this.input;\n    if (input.length > 0 && !this.isHeld) {',
       ),

@@ -2,7 +2,7 @@ import { rescue } from '../../datadir/rescue.ts';
 import { restore } from '../../datadir/restore.ts';
 import type { Stream } from '../../io/network.ts';
 import type { OperatorCommand, OperatorResults } from '../../runtime/operator/messages.ts';
-import { encodeOperatorRequest } from '../../server/operator-request.ts';
+import { encodeOperatorRequest } from '../../server/accept/operator-request.ts';
 import { LEVEL_SUPPORTED } from '../../state/ensemble.ts';
 import { CLIENT_PORT, SUPER_AUTH, serverLine, simulatedConfig } from '../config.ts';
 import type { SimServer } from '../server.ts';

@@ -1,0 +1,37 @@
+import { Reader } from '../../base/reader.ts';
+import { Op } from '../../protocol/constants.ts';
+import { createBody, type Frame, pathBody, request, setBody } from '../server.test-helper.ts';
+import { TestServer } from '../test-server.test-helper.ts';
+
+export const create = (path: string, data = ''): Uint8Array =>
+  request(1, Op.create, createBody(path, data));
+export const set = (path: string, data = ''): Uint8Array =>
+  request(2, Op.setData, setBody(path, data));
+export const get = (path: string, watch = false): Uint8Array =>
+  request(3, Op.getData, pathBody(path, watch));
+export const list = (path: string): Uint8Array =>
+  request(4, Op.getChildren2, pathBody(path, false));
+
+export function times<T>(count: number, make: (index: number) => T): T[] {
+  return Array.from({ length: count }, (_, index) => make(index));
+}
+
+/** Creates `path`, and children whose names have `nameLength` characters. */
+export function family(path: string, children: number, nameLength: number): Uint8Array[] {
+  return [
+    create(path),
+    ...times(children, (i) => create(`${path}/${`${i}`.padStart(nameLength, 'x')}`)),
+  ];
+}
+
+export function serverAfter(...writes: Uint8Array[]): TestServer {
+  const server = new TestServer({ frameBytesMax: 1_048_575 });
+  server.client().send(Buffer.concat(writes));
+  server.clock.settle();
+  return server;
+}
+
+export function namesOf(reply: Frame | undefined): (string | null)[] {
+  const reader = new Reader(reply?.body);
+  return times(reader.i32(), () => reader.ustring());
+}
