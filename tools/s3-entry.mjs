@@ -1,4 +1,4 @@
-// The part of the AWS SDK that src/io/node/s3-store.ts uses. The build leaves out the rest.
+// The part of the AWS SDK that src/io/node/s3/s3-store.ts uses. The build leaves out the rest.
 export {
   DeleteObjectCommand,
   GetObjectCommand,

@@ -4,7 +4,7 @@ import { createServer, type IncomingMessage, type ServerResponse } from 'node:ht
 import type { AddressInfo } from 'node:net';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import type { Clock } from '../io/clock.ts';
-import { S3Store } from '../io/node/s3-store.ts';
+import { S3Store } from '../io/node/s3/s3-store.ts';
 import { listNames } from './names.ts';
 import { RETRY_TIMEOUT_MS, RetryingStore } from './retrying-store.ts';
 

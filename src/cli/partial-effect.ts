@@ -1,5 +1,5 @@
 import { printable } from '../base/printable.ts';
-import { removeUnfinishedFiles } from '../io/node/replace-file.ts';
+import { removeUnfinishedFiles } from '../io/node/files/replace-file.ts';
 import { withCleanup } from './signals.ts';
 import { printWarning, type Terminal } from './terminal.ts';
 

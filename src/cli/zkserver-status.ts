@@ -5,7 +5,7 @@ import { errorOf } from '../base/error-of.ts';
 import { printable } from '../base/printable.ts';
 import { effectiveSettings } from '../config/describe.ts';
 import type { LoadedConfig } from '../config/load.ts';
-import { Dialer } from '../io/node/dialer.ts';
+import { Dialer } from '../io/node/sockets/dialer.ts';
 import { loadProcessConfig, loadWithoutMyid } from './configuration/load-config.ts';
 import { askWord } from './connection/ask-word.ts';
 import { JavaClientProperties, javaClientTls } from './connection/java-client.ts';

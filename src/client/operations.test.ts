@@ -2,7 +2,7 @@ import { expect, it, onTestFinished } from 'vitest';
 import { viewOf } from '../base/bytes.ts';
 import type { Network, Stream } from '../io/network.ts';
 import { NodeClock } from '../io/node/clock.ts';
-import { Dialer } from '../io/node/dialer.ts';
+import { Dialer } from '../io/node/sockets/dialer.ts';
 import { Op, WatcherType } from '../protocol/constants.ts';
 import { TestRun } from '../test-kit/running-server.test-helper.ts';
 import { connectClient } from './open.ts';

@@ -4,7 +4,7 @@ import { connect } from '../entry/client.ts';
 import { startEnsemble, type TestEnsemble, type TestOptions } from '../entry/testing.ts';
 import type { Network, Stream, StreamHandler } from '../io/network.ts';
 import { NodeClock } from '../io/node/clock.ts';
-import { Dialer } from '../io/node/dialer.ts';
+import { Dialer } from '../io/node/sockets/dialer.ts';
 import { TestEnsemble as GossipingEnsemble } from '../test-kit/ensemble.test-helper.ts';
 import { until } from '../test-kit/waiting.test-helper.ts';
 import type { Client } from './client.ts';

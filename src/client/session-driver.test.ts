@@ -6,7 +6,7 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { connect } from '../entry/client.ts';
 import type { Network, Stream } from '../io/network.ts';
 import { NodeClock } from '../io/node/clock.ts';
-import { Dialer } from '../io/node/dialer.ts';
+import { Dialer } from '../io/node/sockets/dialer.ts';
 import { TestRun } from '../test-kit/running-server.test-helper.ts';
 import { TcpProxy } from '../test-kit/tcp-proxy.test-helper.ts';
 import { connectClient, type World } from './open.ts';

@@ -1,7 +1,7 @@
 import { expect, it, onTestFinished } from 'vitest';
 import { startServer } from '../entry/testing.ts';
 import { NodeClock } from '../io/node/clock.ts';
-import { Dialer } from '../io/node/dialer.ts';
+import { Dialer } from '../io/node/sockets/dialer.ts';
 import { connectClient } from './open.ts';
 
 it('distrusts a session after a suspend, until a later request confirms it', async () => {

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { STANDALONE_CONFIGURATION, STANDALONE_SERVER_ID } from '../cluster/voters.ts';
 import { SimClock } from '../io/memory/clock.ts';
 import { SimDisk } from '../io/memory/disk.ts';
-import { NodeSecrets } from '../io/node/secrets.ts';
+import { NodeSecrets } from '../io/node/crypto/secrets.ts';
 import { openingBody } from '../replica/opening.ts';
 import { append, recover as reopen, storageOptions } from '../storage/storage.test-helper.ts';
 import { openStorage } from '../storage/storage.ts';

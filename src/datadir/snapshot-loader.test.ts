@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { NodeSecrets } from '../io/node/secrets.ts';
+import { NodeSecrets } from '../io/node/crypto/secrets.ts';
 import { SnapshotLoader } from './snapshot-loader.ts';
 import { LoggedOperation } from './zookeeper/transaction.ts';
 import { TreeBuilder } from './zookeeper/tree-builder.ts';

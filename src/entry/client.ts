@@ -9,7 +9,7 @@ import {
 import { type Given, setWarningHandler } from '../client/options.ts';
 import { ClientClock, SessionClock } from '../io/node/client-clock.ts';
 import { ChannelDiagnostics } from '../io/node/diagnostics.ts';
-import { Dialer, type DialerTls, type DialerTlsSource } from '../io/node/dialer.ts';
+import { Dialer, type DialerTls, type DialerTlsSource } from '../io/node/sockets/dialer.ts';
 import { readTlsOption } from './client-tls.ts';
 
 // One shared list keeps the exports of the two entry points equal.

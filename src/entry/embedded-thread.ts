@@ -1,6 +1,6 @@
 /** The thread of an embedded server (`embedded.ts`), which runs even while its program is busy. */
 import type { LogFields, Logger } from '../io/logger.ts';
-import { useFileThreads } from '../io/node/file-threads.ts';
+import { useFileThreads } from '../io/node/files/file-threads.ts';
 import { ownThread } from '../io/node/thread.ts';
 import { plainFields } from '../io/plain-fields.ts';
 import { adviceOn } from '../runtime/system-errors.ts';

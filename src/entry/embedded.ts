@@ -6,7 +6,7 @@ import { ConfigurationError, loadByCode } from '../config/by-code.ts';
 import { problemFields } from '../config/problem.ts';
 import type { ServerConfig } from '../config/server-config.ts';
 import type { ServerKeys } from '../config/server-keys.ts';
-import { absolutePath, memoryBytes, readFile } from '../io/node/machine.ts';
+import { absolutePath, memoryBytes, readFile } from '../io/node/process/machine.ts';
 import { startThread, type Thread } from '../io/node/thread.ts';
 import { fieldsText } from '../io/plain-fields.ts';
 import { mapStorePaths } from '../security/tls/config.ts';

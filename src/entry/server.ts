@@ -5,21 +5,24 @@ import type { ServerConfig } from '../config/server-config.ts';
 import { serverLinesIn } from '../config/server-lines.ts';
 import type { Logger } from '../io/logger.ts';
 import type { Network } from '../io/network.ts';
-import { AuditFile } from '../io/node/audit-file.ts';
 import { NodeChecksums } from '../io/node/checksums.ts';
-import { NodeCiphers } from '../io/node/ciphers.ts';
 import { NodeClock } from '../io/node/clock.ts';
+import { NodeCiphers } from '../io/node/crypto/ciphers.ts';
+import { NodeGssapi } from '../io/node/crypto/gssapi.ts';
+import { NodeSecrets } from '../io/node/crypto/secrets.ts';
 import { NodeDatagrams } from '../io/node/datagrams.ts';
 import { NodeDisk } from '../io/node/disk.ts';
-import { DnsCacheFile } from '../io/node/dns-cache-file.ts';
-import { probeWriters } from '../io/node/file-writers.ts';
-import { NodeGssapi } from '../io/node/gssapi.ts';
-import { nodeGunzip } from '../io/node/gunzip.ts';
-import { NodeLoopDelay } from '../io/node/loop-delay.ts';
-import { measureLoopLoad } from '../io/node/loop-load.ts';
-import { readFileAsync } from '../io/node/machine.ts';
-import { containerMounts } from '../io/node/mounts.ts';
+import { DnsCacheFile } from '../io/node/dns/dns-cache-file.ts';
+import { resolver } from '../io/node/dns/resolver.ts';
+import { AuditFile } from '../io/node/files/audit-file.ts';
+import { probeWriters } from '../io/node/files/file-writers.ts';
+import { nodeGunzip } from '../io/node/files/gunzip.ts';
+import { containerMounts } from '../io/node/files/mounts.ts';
+import { rewriteFile } from '../io/node/files/rewrite-file.ts';
 import { NodeNetwork } from '../io/node/network.ts';
+import { NodeLoopDelay } from '../io/node/process/loop-delay.ts';
+import { measureLoopLoad } from '../io/node/process/loop-load.ts';
+import { readFileAsync } from '../io/node/process/machine.ts';
 import {
   absolutePath,
   DirectorySize,
@@ -28,14 +31,11 @@ import {
   maxFileDescriptors,
   openFileDescriptors,
   processMemory,
-} from '../io/node/process-facts.ts';
-import { releaseMemory } from '../io/node/release-memory.ts';
-import { resolver } from '../io/node/resolver.ts';
-import { rewriteFile } from '../io/node/rewrite-file.ts';
-import { S3Store } from '../io/node/s3-store.ts';
-import { NodeSecrets } from '../io/node/secrets.ts';
+} from '../io/node/process/process-facts.ts';
+import { releaseMemory } from '../io/node/process/release-memory.ts';
+import { S3Store } from '../io/node/s3/s3-store.ts';
+import { keepWildcardsToIpv4 } from '../io/node/sockets/wildcard.ts';
 import { IoThreads } from '../io/node/threads/io-threads.ts';
-import { keepWildcardsToIpv4 } from '../io/node/wildcard.ts';
 import { createAuditLog } from '../runtime/audit.ts';
 import { wholeFingerprint } from '../runtime/file-identity.ts';
 import { generateToken } from '../runtime/local-access.ts';

@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { NodeCiphers } from './node/ciphers.ts';
+import { NodeCiphers } from './node/crypto/ciphers.ts';
 
 const ciphers = new NodeCiphers();
 const bytes = (length: number) => fc.uint8Array({ minLength: length, maxLength: length });

@@ -3,7 +3,7 @@ import type { Client } from '../client/client.ts';
 import { connectClient } from '../client/open.ts';
 import type { Clock } from '../io/clock.ts';
 import { NodeClock } from '../io/node/clock.ts';
-import { Dialer } from '../io/node/dialer.ts';
+import { Dialer } from '../io/node/sockets/dialer.ts';
 import {
   CYCLES,
   RecipeTestbed,

@@ -1,7 +1,7 @@
 import { expect, it, vi } from 'vitest';
 import { loadConfig } from '../config/load.ts';
 import { silentLogger } from '../io/logger.ts';
-import { NodeSecrets } from '../io/node/secrets.ts';
+import { NodeSecrets } from '../io/node/crypto/secrets.ts';
 import { Op } from '../protocol/constants.ts';
 import { Session } from '../server/keeper/keeper.test-helper.ts';
 import { HEALTHY, serviceState } from '../server/service/state.ts';

@@ -9,7 +9,7 @@ import { load, messages } from '../config/load.test-helper.ts';
 import type { ServerConfig } from '../config/server-config.ts';
 import { connect, digestMd5 } from '../entry/client.ts';
 import { startServer } from '../entry/server.ts';
-import { Dialer } from '../io/node/dialer.ts';
+import { Dialer } from '../io/node/sockets/dialer.ts';
 import { ACCESS } from '../security/access.ts';
 import { TestCa } from '../security/tls/certificates.test-helper.ts';
 import { digestOf } from '../test-kit/running-server.test-helper.ts';

@@ -2,7 +2,7 @@ import { createHash } from 'node:crypto';
 import { type LogFields, silentLogger } from '../io/logger.ts';
 import { SimClock } from '../io/memory/clock.ts';
 import { InstantNetwork, type InstantPeer } from '../io/memory/instant-network.ts';
-import { NodeSecrets } from '../io/node/secrets.ts';
+import { NodeSecrets } from '../io/node/crypto/secrets.ts';
 import type { Isolation } from '../liveness/leaderless.ts';
 import type { Entry } from '../paxos/entry.ts';
 import { Paxos } from '../paxos/paxos.ts';

@@ -2,7 +2,7 @@ import { errorOf } from '../base/error-of.ts';
 import { utf8Encode } from '../base/utf8.ts';
 import { Trace } from '../io/memory/trace.ts';
 import { NodeChecksums } from '../io/node/checksums.ts';
-import { NodeSecrets } from '../io/node/secrets.ts';
+import { NodeSecrets } from '../io/node/crypto/secrets.ts';
 import { SimChecksums } from './checksums.ts';
 import { drawOptions, type Options } from './options.ts';
 import { measureReads } from './reads.ts';

@@ -3,10 +3,10 @@ import type { Disk } from '../io/disk.ts';
 import type { LogFields, Logger } from '../io/logger.ts';
 import type { Network } from '../io/network.ts';
 import { NodeChecksums } from '../io/node/checksums.ts';
+import { NodeSecrets } from '../io/node/crypto/secrets.ts';
 import { NodeDisk } from '../io/node/disk.ts';
+import { newDirectory, removeDirectory } from '../io/node/files/temporary.ts';
 import { NodeNetwork } from '../io/node/network.ts';
-import { NodeSecrets } from '../io/node/secrets.ts';
-import { newDirectory, removeDirectory } from '../io/node/temporary.ts';
 import { fieldsText, plainFields } from '../io/plain-fields.ts';
 import type { Secrets } from '../io/secrets.ts';
 

@@ -2,7 +2,7 @@ import { createHash } from 'node:crypto';
 import { Writer } from '../../src/base/writer.ts';
 import type { Clock } from '../../src/io/clock.ts';
 import type { Stream, StreamHandler } from '../../src/io/network.ts';
-import { NodeSecrets } from '../../src/io/node/secrets.ts';
+import { NodeSecrets } from '../../src/io/node/crypto/secrets.ts';
 import { SlicedWorkQueue } from '../../src/io/slices.ts';
 import type { ChainHash } from '../../src/paxos/entry.ts';
 import { Paxos } from '../../src/paxos/paxos.ts';

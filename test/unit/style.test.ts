@@ -246,7 +246,7 @@ describe('style', () => {
       ({ name, text, isTest }) => !isTest && isServer.test(name) && periodic.test(codeOnly(text)),
     );
     // These implement the clock, the disk and the network, below the scheduler.
-    const platform = ['clock', 'lock-lease', 'threads/thread-handle'];
+    const platform = ['clock', 'lock/lock-lease', 'threads/thread-handle'];
     // Each HTTP client has its own keepalives, which end with it.
     const keepalives = ['admin/http/api/watch.ts', 'admin/http/session.ts'];
     const allowed = [...keepalives, ...platform.map((name) => `io/node/${name}.ts`)];
@@ -256,7 +256,7 @@ describe('style', () => {
   it('has one way to replace a file on a Disk, and one for everything else', () => {
     const writes = /\brename(Sync)?\(|(?<!\.)\b(writeFile(Sync)?|createWriteStream)\(/;
     const writers = sources.filter(({ text, isTest }) => !isTest && writes.test(codeOnly(text)));
-    const replacers = ['storage/files', 'io/node/replace-file'];
+    const replacers = ['storage/files', 'io/node/files/replace-file'];
     const disks = [
       'io/disk',
       'io/memory/disk',
@@ -276,8 +276,8 @@ describe('style', () => {
     const scratch = [
       'cli/backup/restore-source',
       'cli/znodes/edit',
-      'io/node/lock',
-      'io/node/lock-lease',
+      'io/node/lock/lock',
+      'io/node/lock/lock-lease',
     ];
     const allowed = [replacers, disks, movers, scratch].flat().map((name) => `${name}.ts`);
     expect(writers.map(({ name }) => name).sort()).toEqual(allowed.sort());

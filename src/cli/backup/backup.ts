@@ -15,7 +15,7 @@ import {
   isWrittenInPlace,
   removeUnfinishedFiles,
   replaceFile,
-} from '../../io/node/replace-file.ts';
+} from '../../io/node/files/replace-file.ts';
 import { Err } from '../../protocol/constants.ts';
 import { adviceOn } from '../../runtime/system-errors.ts';
 import { BackgroundSync } from '../../storage/background-sync.ts';

@@ -19,7 +19,7 @@ import {
 } from '../../datadir/zookeeper/directory.ts';
 import { epochOf } from '../../datadir/zookeeper/format.ts';
 import { ZooKeeperRestoreSource } from '../../datadir/zookeeper/restore-source.ts';
-import { nodeGunzip } from '../../io/node/gunzip.ts';
+import { nodeGunzip } from '../../io/node/files/gunzip.ts';
 import { FENCE_NAME } from '../../storage/directory/zookeeper-fence.ts';
 import { listIfThere } from '../../storage/files.ts';
 import { isDirectory, sourceDirectories } from '../data-files/data-source.ts';

@@ -5,7 +5,7 @@ import { propertyLine } from '../../base/properties.ts';
 import { zxidText } from '../../datadir/zookeeper/format.ts';
 import { importZooKeeper } from '../../datadir/zookeeper/import.ts';
 import type { ZooKeeperStatus } from '../../datadir/zookeeper/reader.ts';
-import { nodeGunzip } from '../../io/node/gunzip.ts';
+import { nodeGunzip } from '../../io/node/files/gunzip.ts';
 import type { CommandContext } from '../command.ts';
 import { sourceDirectories } from '../data-files/data-source.ts';
 import { offlineIo, offlineTreeBytes } from '../data-files/offline.ts';

@@ -2,7 +2,7 @@ import { randomBytes } from 'node:crypto';
 import { existsSync, mkdirSync } from 'node:fs';
 import { isIP } from 'node:net';
 import { dirname, join, resolve } from 'node:path';
-import { replaceFile, syncDirectory } from '../../io/node/replace-file.ts';
+import { replaceFile, syncDirectory } from '../../io/node/files/replace-file.ts';
 import { type CertificateRequest, issue } from '../../security/tls/certificate-authority.ts';
 import {
   decodeKeyStore,

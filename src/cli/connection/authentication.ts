@@ -4,7 +4,7 @@ import type { ClientOptions, Credential } from '../../client/open.ts';
 import { digestMd5 } from '../../client/sasl.ts';
 import type { Environment } from '../../config/shell-variables.ts';
 import { type KerberosOptions, kerberos } from '../../entry/kerberos.ts';
-import { environmentEntries } from '../../io/node/process-facts.ts';
+import { environmentEntries } from '../../io/node/process/process-facts.ts';
 import { JaasError, parseJaas } from '../../security/jaas.ts';
 import { type DigestLogin, digestLogin, kerberosLogin } from '../../security/jaas-logins.ts';
 import { InvocationError } from '../exit-code.ts';

@@ -4,7 +4,7 @@ import { LoginError } from '../../client/connection-error.ts';
 import { AuthFailedError } from '../../client/errors.ts';
 import { type ClientOptions, openClient, type World } from '../../client/open.ts';
 import { NodeClock } from '../../io/node/clock.ts';
-import { Dialer } from '../../io/node/dialer.ts';
+import { Dialer } from '../../io/node/sockets/dialer.ts';
 import type { Terminal } from '../terminal.ts';
 import type { ConnectionSettings } from './load.ts';
 import { TLS_OPTIONS, withMissingOption } from './missing-option.ts';

@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import { decodeTextFile } from '../../base/text-file.ts';
 import type { Environment } from '../../config/shell-variables.ts';
-import type { CommandTls, DialerTls, DialerTlsSource } from '../../io/node/dialer.ts';
+import type { CommandTls, DialerTls, DialerTlsSource } from '../../io/node/sockets/dialer.ts';
 import {
   decodeKeyStore,
   decodeTrustStore,

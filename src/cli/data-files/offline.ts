@@ -2,10 +2,10 @@ import { OFFLINE_TREE_BYTES_MAX } from '../../base/limits.ts';
 import type { OfflineIo } from '../../datadir/offline.ts';
 import { NodeChecksums } from '../../io/node/checksums.ts';
 import { NodeClock } from '../../io/node/clock.ts';
+import { NodeSecrets } from '../../io/node/crypto/secrets.ts';
 import { NodeDisk } from '../../io/node/disk.ts';
-import { memoryBytes } from '../../io/node/machine.ts';
-import { processMemory } from '../../io/node/process-facts.ts';
-import { NodeSecrets } from '../../io/node/secrets.ts';
+import { memoryBytes } from '../../io/node/process/machine.ts';
+import { processMemory } from '../../io/node/process/process-facts.ts';
 import { slice } from '../../subtree/pace.ts';
 
 /** Of the machine's memory; the rest is for the heap and the snapshot that is written. */

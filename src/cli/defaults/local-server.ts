@@ -3,7 +3,7 @@ import { parseBoundedJson } from '../../base/json-size.ts';
 import { printable } from '../../base/printable.ts';
 import type { Settings } from '../../config/settings.ts';
 import type { Peer } from '../../io/network.ts';
-import { readFile } from '../../io/node/machine.ts';
+import { readFile } from '../../io/node/process/machine.ts';
 import { describesServer, type FileIdentity, fileQuestion } from '../../runtime/file-identity.ts';
 import {
   fingerprintIn,

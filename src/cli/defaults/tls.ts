@@ -1,7 +1,7 @@
 import type { X509Certificate } from 'node:crypto';
 import { isIP } from 'node:net';
 import { isDeepStrictEqual } from 'node:util';
-import type { DialerTls, DialerTlsSource } from '../../io/node/dialer.ts';
+import type { DialerTls, DialerTlsSource } from '../../io/node/sockets/dialer.ts';
 import type { ClientTlsConfig } from '../../security/tls/config.ts';
 import {
   decodeKeyStore,

@@ -3,7 +3,7 @@ import { mkdirSync, readFileSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { createInterface } from 'node:readline';
 import type { Readable } from 'node:stream';
-import { replaceFile } from '../../io/node/replace-file.ts';
+import { replaceFile } from '../../io/node/files/replace-file.ts';
 import { SHUTDOWN_MESSAGE } from '../signals.ts';
 import type { Terminal } from '../terminal.ts';
 import type { ChildServer, EnsembleHost } from './ensemble.ts';

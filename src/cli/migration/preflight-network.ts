@@ -8,7 +8,7 @@ import { printable } from '../../base/printable.ts';
 import { lineDifferences } from '../../cluster/bootstrap/texts.ts';
 import type { EnsembleConfig, ServerConfig } from '../../config/server-config.ts';
 import type { Network, Peer } from '../../io/network.ts';
-import { Dialer } from '../../io/node/dialer.ts';
+import { Dialer } from '../../io/node/sockets/dialer.ts';
 import {
   type EnsembleText,
   type NamedServer,

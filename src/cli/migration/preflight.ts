@@ -9,11 +9,11 @@ import { largestDataBytes, REQUEST_OVERHEAD_BYTES } from '../../datadir/zookeepe
 import type { ZooKeeperStatus } from '../../datadir/zookeeper/reader.ts';
 import type { Disk } from '../../io/disk.ts';
 import { NodeChecksums } from '../../io/node/checksums.ts';
+import { NodeSecrets } from '../../io/node/crypto/secrets.ts';
 import { NodeDisk } from '../../io/node/disk.ts';
-import { nodeGunzip } from '../../io/node/gunzip.ts';
-import { containerMounts } from '../../io/node/mounts.ts';
-import { processMemory } from '../../io/node/process-facts.ts';
-import { NodeSecrets } from '../../io/node/secrets.ts';
+import { nodeGunzip } from '../../io/node/files/gunzip.ts';
+import { containerMounts } from '../../io/node/files/mounts.ts';
+import { processMemory } from '../../io/node/process/process-facts.ts';
 import { findPurgedDirectories } from '../../runtime/seed/packaged-directories.ts';
 import { BACKUP_ADVICE, inspect, openReader } from '../../runtime/seed/preflight.ts';
 import { inspectDirectory } from '../../runtime/startup/inspect.ts';

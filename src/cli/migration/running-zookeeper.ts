@@ -4,7 +4,7 @@ import type { ServerConfig } from '../../config/server-config.ts';
 import type { Settings } from '../../config/settings.ts';
 import { VERSION_DIRECTORY } from '../../datadir/zookeeper/directory.ts';
 import type { Peer } from '../../io/network.ts';
-import { Dialer } from '../../io/node/dialer.ts';
+import { Dialer } from '../../io/node/sockets/dialer.ts';
 import { isSameFile } from '../configuration/relative-paths.ts';
 import { askWord } from '../connection/ask-word.ts';
 import { compareSettings } from './compare-settings.ts';

@@ -4,7 +4,7 @@ import { basename, resolve } from 'node:path';
 import { parseProperties } from '../../base/properties.ts';
 import type { ConfigEntry } from '../../config/collect.ts';
 import { splitDefine, splitWords } from '../../config/jvm-flags.ts';
-import { readFile } from '../../io/node/machine.ts';
+import { readFile } from '../../io/node/process/machine.ts';
 import { isSameFile } from '../configuration/relative-paths.ts';
 
 const MAIN_CLASS = /^org\.apache\.zookeeper\.server\.(quorum\.QuorumPeerMain|ZooKeeperServerMain)$/;

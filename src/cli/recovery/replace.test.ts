@@ -4,7 +4,7 @@ import { utf8Encode } from '../../base/utf8.ts';
 import { Writer } from '../../base/writer.ts';
 import { FrameBuffer } from '../../io/memory/frame-buffer.ts';
 import type { Stream, StreamHandler } from '../../io/network.ts';
-import { Dialer } from '../../io/node/dialer.ts';
+import { Dialer } from '../../io/node/sockets/dialer.ts';
 import { decodeRecord, encodeRecord } from '../../protocol/codec.ts';
 import { Err, Op, Xid } from '../../protocol/constants.ts';
 import type { RecordOf } from '../../protocol/records.ts';

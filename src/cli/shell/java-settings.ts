@@ -1,6 +1,6 @@
 import { errorOf } from '../../base/error-of.ts';
 import { printable } from '../../base/printable.ts';
-import { readFile } from '../../io/node/machine.ts';
+import { readFile } from '../../io/node/process/machine.ts';
 import { pathOfUrl } from '../../security/jaas-logins.ts';
 import { type Authentication, loadAuthentication } from '../connection/authentication.ts';
 import { JavaClientProperties, javaClientTls } from '../connection/java-client.ts';

@@ -1,6 +1,6 @@
 import { errorOf } from '../../base/error-of.ts';
 import { parseProperties } from '../../base/properties.ts';
-import { readFile } from '../../io/node/machine.ts';
+import { readFile } from '../../io/node/process/machine.ts';
 import { InvocationError } from '../exit-code.ts';
 
 export function readProperties(path: string): Map<string, string> {

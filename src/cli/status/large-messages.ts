@@ -1,6 +1,6 @@
 import type { ServerLargeMessage } from '../../admin/activity/report.ts';
 import { printable } from '../../base/printable.ts';
-import { readFile } from '../../io/node/machine.ts';
+import { readFile } from '../../io/node/process/machine.ts';
 import type { LargeMessageKind } from '../../server/monitoring/large-messages.ts';
 import { connectOnce } from '../connection/connect-once.ts';
 import { isOperator } from '../connection/known-sessions.ts';

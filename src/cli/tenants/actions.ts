@@ -3,7 +3,7 @@ import { CLIENT_TREE_REQUESTS_MAX } from '../../base/limits.ts';
 import { printable } from '../../base/printable.ts';
 import type { Client } from '../../client/client.ts';
 import { ZooKeeperError } from '../../client/errors.ts';
-import { readFile } from '../../io/node/machine.ts';
+import { readFile } from '../../io/node/process/machine.ts';
 import { Err } from '../../protocol/constants.ts';
 import type { PolicyDocument, PolicyStatus } from '../../protocol/policy.ts';
 import { Level } from '../../state/ensemble.ts';

@@ -1,5 +1,5 @@
 import { errorOf } from '../../base/error-of.ts';
-import { removeUnfinishedFiles, replaceFile } from '../../io/node/replace-file.ts';
+import { removeUnfinishedFiles, replaceFile } from '../../io/node/files/replace-file.ts';
 import { DUMP_BYTES_MAX, dumpBytesMax, dumpLines, parseDump } from '../../subtree/dump-file.ts';
 import { RAISE_HEAP } from '../../subtree/errors.ts';
 import { slice } from '../../subtree/pace.ts';

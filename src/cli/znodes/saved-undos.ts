@@ -10,7 +10,7 @@ import { tmpdir } from 'node:os';
 import { join, resolve, sep } from 'node:path';
 import { errorOf } from '../../base/error-of.ts';
 import { zxidText } from '../../datadir/zookeeper/format.ts';
-import { removeUnfinishedFiles, syncDirectory } from '../../io/node/replace-file.ts';
+import { removeUnfinishedFiles, syncDirectory } from '../../io/node/files/replace-file.ts';
 import type { GuardInfo } from '../../protocol/exact.ts';
 import { rebase } from '../../subtree/paths.ts';
 import { withCleanup } from '../signals.ts';

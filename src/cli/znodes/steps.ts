@@ -2,7 +2,7 @@ import { errorOf } from '../../base/error-of.ts';
 import { memoryBudget } from '../../base/memory-budget.ts';
 import { ZooKeeperError } from '../../client/errors.ts';
 import type { OnProgress } from '../../datadir/progress.ts';
-import { processMemory } from '../../io/node/process-facts.ts';
+import { processMemory } from '../../io/node/process/process-facts.ts';
 import { Err } from '../../protocol/constants.ts';
 import { isInDoubt } from '../../subtree/errors.ts';
 import type { ListOptions } from '../../subtree/read.ts';

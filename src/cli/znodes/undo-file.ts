@@ -7,7 +7,7 @@ import { createHash } from 'node:crypto';
 import { createReadStream } from 'node:fs';
 import { open, stat } from 'node:fs/promises';
 import { createInterface } from 'node:readline';
-import { replaceFile } from '../../io/node/replace-file.ts';
+import { replaceFile } from '../../io/node/files/replace-file.ts';
 import { StorageError } from '../../storage/errors.ts';
 import type { AclList } from '../../subtree/acl.ts';
 import type { Earlier, EarlierZnode } from '../../subtree/undo.ts';

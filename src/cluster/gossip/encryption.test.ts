@@ -3,8 +3,8 @@ import { describe, expect, it } from 'vitest';
 import { GOSSIP_ENCRYPTION_BYTES } from '../../base/limits.ts';
 import type { Ciphers } from '../../io/ciphers.ts';
 import { NodeChecksums } from '../../io/node/checksums.ts';
-import { NodeCiphers } from '../../io/node/ciphers.ts';
-import { NodeSecrets } from '../../io/node/secrets.ts';
+import { NodeCiphers } from '../../io/node/crypto/ciphers.ts';
+import { NodeSecrets } from '../../io/node/crypto/secrets.ts';
 import { GossipEncryption } from './encryption.ts';
 
 const checksums = new NodeChecksums();

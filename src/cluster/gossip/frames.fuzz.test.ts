@@ -4,8 +4,8 @@ import { GOSSIP_PACKET_BYTES_MAX } from '../../base/limits.ts';
 import { fuzzCount } from '../../base/testing/runs.test-helper.ts';
 import { message as messages } from '../../gossip/testing/arbitraries.ts';
 import { NodeChecksums } from '../../io/node/checksums.ts';
-import { NodeCiphers } from '../../io/node/ciphers.ts';
-import { NodeSecrets } from '../../io/node/secrets.ts';
+import { NodeCiphers } from '../../io/node/crypto/ciphers.ts';
+import { NodeSecrets } from '../../io/node/crypto/secrets.ts';
 import { GossipEncryption } from './encryption.ts';
 import { GossipFrameCodec } from './frames.ts';
 

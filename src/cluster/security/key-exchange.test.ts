@@ -6,7 +6,7 @@ import { SimClock } from '../../io/memory/clock.ts';
 import { SimSecrets } from '../../io/memory/secrets.ts';
 import type { Network } from '../../io/network.ts';
 import { NodeChecksums } from '../../io/node/checksums.ts';
-import { NodeSecrets } from '../../io/node/secrets.ts';
+import { NodeSecrets } from '../../io/node/crypto/secrets.ts';
 import { EventLoopTurn } from '../../replica/turn.ts';
 import { PeerListener } from '../transport/listener.ts';
 import { MemoryNetwork } from '../transport/memory-network.test-helper.ts';

@@ -1,8 +1,8 @@
 import { type Logger, silentLogger } from '../../io/logger.ts';
 import type { Network } from '../../io/network.ts';
 import { NodeChecksums } from '../../io/node/checksums.ts';
-import { NodeCiphers } from '../../io/node/ciphers.ts';
-import { NodeSecrets } from '../../io/node/secrets.ts';
+import { NodeCiphers } from '../../io/node/crypto/ciphers.ts';
+import { NodeSecrets } from '../../io/node/crypto/secrets.ts';
 import { EncryptedNetwork } from './encrypted-network.ts';
 
 /** The network of a server whose file has these keys. */

@@ -1,8 +1,8 @@
 import fc from 'fast-check';
 import { beforeEach, describe, expect, it } from 'vitest';
 import type { Stream } from '../../io/network.ts';
-import { NodeCiphers } from '../../io/node/ciphers.ts';
-import { NodeSecrets } from '../../io/node/secrets.ts';
+import { NodeCiphers } from '../../io/node/crypto/ciphers.ts';
+import { NodeSecrets } from '../../io/node/crypto/secrets.ts';
 import { EncryptedStream } from './encrypted-stream.ts';
 
 const [KEY, OTHER, PLAIN] = [keyOf(1), keyOf(2), new Uint8Array(0)];

@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import type { SimDisk } from '../../io/memory/disk.ts';
 import { NodeChecksums } from '../../io/node/checksums.ts';
 import { NodeClock } from '../../io/node/clock.ts';
-import { NodeSecrets } from '../../io/node/secrets.ts';
+import { NodeSecrets } from '../../io/node/crypto/secrets.ts';
 import { readMarker, writeMarker } from '../../storage/directory/marker.ts';
 import { unfinishedCommand } from '../../storage/directory/unfinished.ts';
 import { listIfThere } from '../../storage/files.ts';

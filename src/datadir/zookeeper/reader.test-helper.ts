@@ -1,8 +1,8 @@
 import { compress } from 'snappyjs';
 import { Writer } from '../../base/writer.ts';
 import { SimDisk } from '../../io/memory/disk.ts';
-import { nodeGunzip } from '../../io/node/gunzip.ts';
-import { NodeSecrets } from '../../io/node/secrets.ts';
+import { NodeSecrets } from '../../io/node/crypto/secrets.ts';
+import { nodeGunzip } from '../../io/node/files/gunzip.ts';
 import { StateLoader } from '../../state/loader.ts';
 import type { State } from '../../state/state.ts';
 import { nextInPreorder } from '../../state/tree/preorder.ts';

@@ -3,11 +3,11 @@ import type { LookupAddress } from 'node:dns';
 import { isIP, isIPv4 } from 'node:net';
 import type { DatagramOptions, DatagramSocket, Datagrams } from '../datagrams.ts';
 import { ALL_ADDRESSES, type Peer } from '../network.ts';
-import { BackgroundResolver } from './background-resolver.ts';
-import { addressOf, peerLookup } from './lookups.ts';
-import { plainAddress } from './socket-stream.ts';
-import { sourceAddress } from './source-address.ts';
-import { hostToBind } from './wildcard.ts';
+import { BackgroundResolver } from './dns/background-resolver.ts';
+import { addressOf, peerLookup } from './dns/lookups.ts';
+import { plainAddress } from './sockets/socket-stream.ts';
+import { sourceAddress } from './sockets/source-address.ts';
+import { hostToBind } from './sockets/wildcard.ts';
 
 /** A burst waits in the kernel while the loop is busy; what the default holds is soon lost. */
 const KERNEL_BYTES = 1_048_576;

@@ -3,8 +3,8 @@ import { constants } from 'node:os';
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { skipOnWindows, skipUnlessLinux } from '../../base/testing/platform.test-helper.ts';
 import { NodeDisk } from './disk.ts';
-import { fs } from './file-calls.ts';
-import { newDirectory, removeDirectory } from './temporary.ts';
+import { fs } from './files/file-calls.ts';
+import { newDirectory, removeDirectory } from './files/temporary.ts';
 
 const disk = new NodeDisk();
 let directory = '';

@@ -9,7 +9,9 @@ import {
   type Stream,
   type StreamHandler,
 } from '../network.ts';
-import { AcceptBatch } from './accept-batch.ts';
+import { addressOf, peerLookup } from './dns/lookups.ts';
+import { realTime } from './real-time.ts';
+import { AcceptBatch } from './sockets/accept-batch.ts';
 import {
   type AcceptedHandle,
   type AcceptedSocket,
@@ -17,11 +19,9 @@ import {
   sharedReading,
   takeHandles,
   writerPastStream,
-} from './accepted-socket.ts';
-import { addressOf, peerLookup } from './lookups.ts';
-import { realTime } from './real-time.ts';
-import { SocketStream } from './socket-stream.ts';
-import { hostToBind } from './wildcard.ts';
+} from './sockets/accepted-socket.ts';
+import { SocketStream } from './sockets/socket-stream.ts';
+import { hostToBind } from './sockets/wildcard.ts';
 
 /** TCP by `node:net`. */
 export class NodeNetwork implements Network {

@@ -3,7 +3,7 @@ import { load } from '../../config/load.test-helper.ts';
 import type { GossipConfig, ServerConfig } from '../../config/server-config.ts';
 import type { Meta } from '../../gossip/member.ts';
 import { SimClock } from '../../io/memory/clock.ts';
-import { NodeSecrets } from '../../io/node/secrets.ts';
+import { NodeSecrets } from '../../io/node/crypto/secrets.ts';
 import type { Replica } from '../../replica/replica.ts';
 import { MemberRole } from '../roles/member.ts';
 import { StandaloneRole } from '../roles/standalone.ts';

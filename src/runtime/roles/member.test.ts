@@ -4,7 +4,7 @@ import { silentLogger } from '../../io/logger.ts';
 import { SimClock } from '../../io/memory/clock.ts';
 import { SimDisk } from '../../io/memory/disk.ts';
 import { NodeChecksums } from '../../io/node/checksums.ts';
-import { NodeSecrets } from '../../io/node/secrets.ts';
+import { NodeSecrets } from '../../io/node/crypto/secrets.ts';
 import type { Io } from '../io.ts';
 import { QuorumPortError } from '../system-errors.ts';
 import { MemberRole } from './member.ts';

@@ -6,7 +6,7 @@ import { DEFAULT_TIMEOUTS as timeouts } from '../../config/timeouts.ts';
 import { silentLogger } from '../../io/logger.ts';
 import { SimClock } from '../../io/memory/clock.ts';
 import { NodeChecksums } from '../../io/node/checksums.ts';
-import { NodeSecrets } from '../../io/node/secrets.ts';
+import { NodeSecrets } from '../../io/node/crypto/secrets.ts';
 import type { Replica } from '../../replica/replica.ts';
 import { EventLoopTurn } from '../../replica/turn.ts';
 import type { Membership } from '../../state/membership.ts';

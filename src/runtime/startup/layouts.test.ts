@@ -8,7 +8,7 @@ import { setAside } from '../../datadir/set-aside.ts';
 import { importZooKeeper } from '../../datadir/zookeeper/import.ts';
 import { TransactionLogBuilder, writeFiles } from '../../datadir/zookeeper/testing/history.ts';
 import { SimDisk } from '../../io/memory/disk.ts';
-import { NodeSecrets } from '../../io/node/secrets.ts';
+import { NodeSecrets } from '../../io/node/crypto/secrets.ts';
 import { State } from '../../state/state.ts';
 import { checkStorage } from '../../storage/checking/check.ts';
 import { takeInventory } from '../../storage/directory/inventory.ts';

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { type LogFields, silentLogger } from '../../io/logger.ts';
-import { parseMounts } from '../../io/node/mounts.ts';
+import { parseMounts } from '../../io/node/files/mounts.ts';
 import { type DirectoryContents, NOTHING_FOUND } from './inspect.ts';
 import { configWith } from './plan.test-helper.ts';
 import { planStart } from './plan.ts';

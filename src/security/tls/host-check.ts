@@ -1,6 +1,6 @@
 import type { X509Certificate } from 'node:crypto';
 import type { LookupAddress } from 'node:dns';
-import { lookup } from '../../io/node/lookups.ts';
+import { lookup } from '../../io/node/dns/lookups.ts';
 import { dnsNames, matchesHost } from './names.ts';
 
 const LOOKUPS_MAX = 8;

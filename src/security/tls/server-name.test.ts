@@ -2,7 +2,7 @@ import { once } from 'node:events';
 import type { AddressInfo } from 'node:net';
 import { createServer } from 'node:tls';
 import { expect, it, onTestFinished } from 'vitest';
-import { type CommandTls, Dialer } from '../../io/node/dialer.ts';
+import { type CommandTls, Dialer } from '../../io/node/sockets/dialer.ts';
 import { TestCa } from './certificates.test-helper.ts';
 
 /** Dials a server that has a certificate for `certified`, and returns what it got by SNI. */

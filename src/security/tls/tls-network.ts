@@ -9,9 +9,9 @@ import {
   type Stream,
   type StreamHandler,
 } from '../../io/network.ts';
-import { peerLookup } from '../../io/node/lookups.ts';
+import { peerLookup } from '../../io/node/dns/lookups.ts';
 import { listenTcp } from '../../io/node/network.ts';
-import { SocketStream } from '../../io/node/socket-stream.ts';
+import { SocketStream } from '../../io/node/sockets/socket-stream.ts';
 import { AcceptedStream, type AcceptPolicy, deliver, reasonOf } from './accepted-stream.ts';
 import { namesAddress } from './host-check.ts';
 import { matchesHost } from './names.ts';

@@ -9,7 +9,7 @@ import type { ArchiveTuning } from '../../archive/tuning.ts';
 import { assert } from '../../base/assert.ts';
 import { SimProcess } from '../../io/memory/process.ts';
 import { EPOCH_MS } from '../../io/memory/process-clock.ts';
-import { NodeCiphers } from '../../io/node/ciphers.ts';
+import { NodeCiphers } from '../../io/node/crypto/ciphers.ts';
 import { replay } from '../../replica/replay.ts';
 import { LEVEL_SUPPORTED } from '../../state/ensemble.ts';
 import { CLIENT_PORT } from '../config.ts';

@@ -1,5 +1,5 @@
 import { NodeChecksums } from '../../io/node/checksums.ts';
-import { NodeSecrets } from '../../io/node/secrets.ts';
+import { NodeSecrets } from '../../io/node/crypto/secrets.ts';
 import { findBug, PLANTED_BUGS as PAXOS_BUGS } from '../../paxos/testing/planted-bugs.ts';
 import { SimChecksums } from '../checksums.ts';
 import type { Edit, PlantedBug } from './bug.ts';

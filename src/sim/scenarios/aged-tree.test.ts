@@ -4,7 +4,7 @@ import { ArchiveObjects, NO_ENCRYPTION } from '../../archive/objects.ts';
 import { type RestoreOptions, restore } from '../../datadir/restore.ts';
 import { writeFiles } from '../../datadir/zookeeper/testing/history.ts';
 import { EPOCH_MS } from '../../io/memory/process-clock.ts';
-import { NodeCiphers } from '../../io/node/ciphers.ts';
+import { NodeCiphers } from '../../io/node/crypto/ciphers.ts';
 import type { State } from '../../state/state.ts';
 import { ARCHIVE_URL } from '../archive/archive-testbed.test-helper.ts';
 import { Bucket } from '../archive/bucket.ts';

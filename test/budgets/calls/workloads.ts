@@ -1,6 +1,6 @@
 import { ok } from 'node:assert/strict';
 import { NodeChecksums } from '../../../src/io/node/checksums.ts';
-import { NodeSecrets } from '../../../src/io/node/secrets.ts';
+import { NodeSecrets } from '../../../src/io/node/crypto/secrets.ts';
 import { Op } from '../../../src/protocol/constants.ts';
 import { Testbed } from '../../../src/sim/testbed.ts';
 import { LEVEL_SUPPORTED } from '../../../src/state/ensemble.ts';

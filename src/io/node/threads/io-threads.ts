@@ -1,10 +1,10 @@
 import { errorOf } from '../../../base/error-of.ts';
 import type { Logger } from '../../logger.ts';
 import type { Listener, ListenOptions, Network, Stream, StreamHandler } from '../../network.ts';
-import type { AcceptedHandle } from '../accepted-socket.ts';
 import { listenTcp, NodeNetwork } from '../network.ts';
 import { realTime } from '../real-time.ts';
-import { plainAddress } from '../socket-stream.ts';
+import type { AcceptedHandle } from '../sockets/accepted-socket.ts';
+import { plainAddress } from '../sockets/socket-stream.ts';
 import type { ChannelStream } from './channel-stream.ts';
 import { type Duplicate, loadDuplicate } from './duplicate.ts';
 import type { PortMode, TlsFailure } from './messages.ts';

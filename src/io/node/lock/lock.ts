@@ -1,0 +1,146 @@
+import { randomInt } from 'node:crypto';
+import { lstat, readdir, rm, unlink, writeFile } from 'node:fs/promises';
+import { type DirectoryLock, DiskError } from '../../disk.ts';
+import { giveEntryToOwner } from '../files/owner.ts';
+import { processExists } from '../process/process-exists.ts';
+import { inspectHost, type LockHost, startTime } from './lock-host.ts';
+import { isRenewed, LockLease, waitForFencing } from './lock-lease.ts';
+import { isListening, listenIn } from './lock-socket.ts';
+
+/** `lock-<pid>-<number>-<boot>`, with `.<pid scope>` for a lease. */
+const CLAIM = /^lock-(\d+)-(\d+)-([0-9a-f]*)(?:\.([0-9a-f]+))?$/;
+
+interface Claim {
+  readonly name: string;
+  readonly pid: number;
+  /** The process's start time for a plain file; random otherwise. */
+  readonly number: string;
+  readonly boot: string;
+  /** Set for a lease only. */
+  readonly pidScope: string | undefined;
+}
+
+/**
+ * Keeps two processes from serving one directory. Node.js has no flock, so each process claims the
+ * directory by an entry of its own, and then looks at the others'.
+ *
+ * Because a claim is made before the others are read, of two processes that start at once at least
+ * one sees the other: both may give up, never do both go on. A single lock file that is replaced
+ * when stale has no such order: two processes find it stale, A removes it and makes its own, B
+ * removes A's and makes its own, and both serve.
+ *
+ * The claim is a listening Unix socket: the kernel closes it with the process, so SIGKILL, reboot,
+ * reused pids and containers with pids of their own are all told apart by one connect(). A lease
+ * is added where there are no sockets, or where other hosts, which cannot connect, may look.
+ */
+export async function lockDirectory(
+  directory: string,
+  overrides: Partial<LockHost> = {},
+): Promise<DirectoryLock> {
+  const host = { ...(await inspectHost(directory)), ...overrides };
+  const own = new Map<string, DirectoryLock>();
+  const release = async (): Promise<void> => {
+    for (const claim of [...own.values()].reverse()) await claim.release();
+  };
+  try {
+    const lease = await makeClaims(directory, host, own);
+    const names = await readdir(directory);
+    // A process that probed our socket between bind and listen has removed it, and goes on.
+    if (![...own.keys()].every((name) => names.includes(name))) throw locked(directory, 'unknown');
+    await removeStale(directory, host, names.filter((name) => !own.has(name)).flatMap(parseClaim));
+    await lease?.confirm();
+    lease?.enforce();
+    return { release };
+  } catch (error) {
+    await release();
+    if (error instanceof DiskError) throw error;
+    throw new DiskError('OTHER', directory, `could not lock ${directory}: ${String(error)}`, error);
+  }
+}
+
+/** The lease comes first and goes last, so that a crash leaves no claim that cannot be judged. */
+async function makeClaims(
+  directory: string,
+  host: LockHost,
+  own: Map<string, DirectoryLock>,
+): Promise<LockLease | null> {
+  const name = `lock-${process.pid}-${randomInt(2 ** 40)}-${host.boot}`;
+  const makeLease = async (): Promise<LockLease> => {
+    const made = await LockLease.create(`${directory}/${name}.${host.pidScope}`, host.renewMs);
+    own.set(`${name}.${host.pidScope}`, made);
+    return made;
+  };
+  let lease = host.mayBeShared ? await makeLease() : null;
+  const socket = host.hasSockets ? await listenIn(directory, name).catch(() => null) : null;
+  if (socket !== null) {
+    own.set(name, socket);
+    await giveEntryToOwner(`${directory}/${name}`);
+    return lease;
+  }
+  lease ??= await makeLease();
+  // Only for older versions, which know no leases. A process with the same pid may have left it.
+  const plain = `lock-${process.pid}-${await startTime(process.pid)}-${host.boot}`;
+  await writeFile(`${directory}/${plain}`, '', { flag: 'wx', mode: 0o600 }).then(
+    () => own.set(plain, { release: () => rm(`${directory}/${plain}`, { force: true }) }),
+    () => {},
+  );
+  // The lease stays with root, which may lack the capability to renew another user's file.
+  await giveEntryToOwner(`${directory}/${plain}`);
+  return lease;
+}
+
+function parseClaim(name: string): Claim[] {
+  const [, pid, number = '', boot = '', pidScope] = CLAIM.exec(name) ?? [];
+  return pid === undefined ? [] : [{ name, pid: Number(pid), number, boot, pidScope }];
+}
+
+/** Throws, and removes nothing, if one of the claims may belong to a running process. */
+async function removeStale(directory: string, host: LockHost, claims: Claim[]): Promise<void> {
+  const leases = claims.filter((claim) => claim.pidScope !== undefined);
+  const others = claims.filter((claim) => claim.pidScope === undefined);
+  for (const claim of others) {
+    const hasLease = leases.some(({ pid, boot }) => pid === claim.pid && boot === claim.boot);
+    await refuseLiveClaim(directory, host, claim, hasLease);
+  }
+  const unsure = leases.filter((one) => one.pidScope !== host.pidScope || processExists(one.pid));
+  const renewed = await Promise.all(
+    unsure.map(({ name }) => isRenewed(`${directory}/${name}`, host.renewMs)),
+  );
+  const holder = unsure[renewed.indexOf(true)];
+  if (holder !== undefined) {
+    const where = holder.pidScope === host.pidScope ? '' : ' of another host or container';
+    throw locked(directory, `${holder.pid}${where}`);
+  }
+  for (const { name } of [...others, ...leases]) await unlinkIfThere(`${directory}/${name}`);
+  if (unsure.length > 0) await waitForFencing(host.renewMs);
+}
+
+async function refuseLiveClaim(
+  directory: string,
+  host: LockHost,
+  { name, pid, number, boot }: Claim,
+  hasLease: boolean,
+): Promise<void> {
+  const stats = await lstat(`${directory}/${name}`).catch(() => null);
+  if (stats === null) return;
+  const isAlive = stats.isSocket()
+    ? await isListening(directory, name)
+    : !hasLease && boot === host.boot && processExists(pid) && number === (await startTime(pid));
+  if (isAlive) throw locked(directory, `${pid}`);
+  if (hasLease || !host.mayBeShared || boot === host.boot) return;
+  // From an older version, or from the host that exports the file system.
+  const message = `${directory} may be in use by process ${pid} of another host. If that process has stopped, remove ${directory}/${name}.`;
+  throw new DiskError('ELOCKED', directory, message);
+}
+
+function locked(directory: string, holder: string): DiskError {
+  const message = `${directory} is locked by process ${holder}. Stop it, or give this server a data directory of its own.`;
+  return new DiskError('ELOCKED', directory, message);
+}
+
+/** Every start after a crash comes here, and the first use of `rm` loads a module of Node.js. */
+async function unlinkIfThere(path: string): Promise<void> {
+  await unlink(path).catch((error: NodeJS.ErrnoException) => {
+    if (error.code !== 'ENOENT') throw error;
+  });
+}
