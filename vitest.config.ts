@@ -11,7 +11,7 @@ import { bundledSources } from './tools/bundle-tests.mjs';
 /** These tests use no real clock, socket or process, so a busy machine cannot fail them. */
 const PURE = [
   'src/{admin,base,config,gossip,paxos,protocol,server,sim,state,storage}/**/*.test.ts',
-  'src/{client/core,console,history,io/memory,liveness,problems,replica}/**/*.test.ts',
+  'src/{changes,client/core,console,io/memory,liveness,problems,replica}/**/*.test.ts',
   'src/cluster/{admission,gossip,lineage,observers,reconciler}/*.test.ts',
   'src/**/{plan,plan-*,*-plan}.test.ts',
 ];

@@ -382,7 +382,7 @@ export class ProcessStatus implements ServerStatus {
     const listsFiles = this.idleSamples < 2 || this.idleSamples % IDLE_SAMPLES_PER_LISTING === 0;
     const samples = [this.dataDir.sample(listsFiles), this.logDir.sample(listsFiles)];
     const storage = instance?.storage;
-    const history = storage && { ...storage.reclaimableBytes, total: storage.historyBytes };
+    const history = storage && { ...storage.reclaimableBytes, total: storage.undoBytes };
     void Promise.all(samples).then(() => {
       this.sampledHistory = history ?? this.sampledHistory;
     });
@@ -432,11 +432,11 @@ function storageStatus(
     snapshotCount: () => storage.snapshots.list().length,
     logBytes: () => storage.bytesSinceSnapshot,
     historyMs: () => {
-      const startMs = storage.historyStartMs;
+      const startMs = storage.undoStartMs;
       return startMs === null ? null : Math.max(0, clock.wallMs() - startMs);
     },
-    historyShortfall: () => storage.historyShortfall,
-    historyBytes: () => storage.historyBytes,
+    undoShortfall: () => storage.undoShortfall,
+    undoBytes: () => storage.undoBytes,
   };
 }
 
@@ -451,7 +451,7 @@ function unopenedStorage(): StorageStatus {
     snapshotCount: () => 0,
     logBytes: () => 0,
     historyMs: () => null,
-    historyBytes: () => 0,
+    undoBytes: () => 0,
   };
 }
 

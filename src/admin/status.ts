@@ -4,7 +4,7 @@ import type { AdmissionStatus } from '../cluster/admission/status.ts';
 import type { ServicePlan } from '../cluster/lineage/service-plan.ts';
 import type { TransportSecurity } from '../io/transport-security.ts';
 import type { ServerPhase, ServiceState, Volume } from '../server/service/state.ts';
-import type { HistoryShortfall } from '../storage/undo/undo-shortfall-monitor.ts';
+import type { UndoHistoryShortfall } from '../storage/undo/undo-shortfall-monitor.ts';
 import type { Diagnosis } from './diagnosis.ts';
 import type { LimitUsage } from './limit-usage.ts';
 import type { ReplicaFacts } from './replica-facts.ts';
@@ -155,9 +155,9 @@ export interface StorageStatus {
   logBytes(): number;
   /** How far back `quoll undo` can go with this server's files; null if unknown. */
   historyMs(): number | null;
-  historyShortfall?(): HistoryShortfall | null;
+  undoShortfall?(): UndoHistoryShortfall | null;
   /** Bytes of the files that only this history needs. */
-  historyBytes(): number;
+  undoBytes(): number;
 }
 
 /** The parts of a running replica that ClickHouse Keeper's four-letter words use. */

@@ -1,6 +1,6 @@
 import type { Anchor } from '../base/anchor.ts';
+import { ChangeBuffer } from '../changes/change-buffer.ts';
 import { paxosConfigurationOf } from '../cluster/voters.ts';
-import { ChangeBuffer } from '../history/change-buffer.ts';
 import type { Checksums } from '../io/checksums.ts';
 import type { Clock } from '../io/clock.ts';
 import type { Secrets } from '../io/secrets.ts';
@@ -17,7 +17,7 @@ import { State } from '../state/state.ts';
 import { BlockPool } from '../storage/log/block-pool.ts';
 import { GENESIS_HASH } from '../storage/log/record.ts';
 import type { Storage } from '../storage/storage.ts';
-import type { SavedHistory } from './history-file.ts';
+import type { SavedChanges } from './change-file.ts';
 import { SnapshotLoader } from './snapshot-loader.ts';
 
 export interface Recovered {
@@ -58,7 +58,7 @@ export interface RecoverOptions {
   /** Ends recovery with its reason, after the current slice or batch of entries. */
   readonly stopped?: AbortSignal | undefined;
   /** Keeps a change history of this size, which continues the saved one if that fits the log. */
-  readonly history?: { readonly bytes: number; readonly saved: SavedHistory | null } | undefined;
+  readonly history?: { readonly bytes: number; readonly saved: SavedChanges | null } | undefined;
   /** Sees what is replayed. */
   readonly hooks?: ReplicaHooks;
 }

@@ -1,8 +1,8 @@
 import { DESCRIPTORS_RESERVED } from '../base/limits.ts';
 import { memoryBudget, type ProcessMemory } from '../base/memory-budget.ts';
+import type { ChangeBuffer } from '../changes/change-buffer.ts';
+import { Subscriptions } from '../changes/subscriptions.ts';
 import type { ServerConfig } from '../config/server-config.ts';
-import type { ChangeBuffer } from '../history/change-buffer.ts';
-import { Subscriptions } from '../history/subscriptions.ts';
 import type { Logger } from '../io/logger.ts';
 import type { Secrets } from '../io/secrets.ts';
 import { SlicedWorkQueue } from '../io/slices.ts';

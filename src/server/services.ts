@@ -1,7 +1,7 @@
 import type { MultiReadLimits } from '../base/limits.ts';
 import type { MemoryBudget } from '../base/memory-budget.ts';
 import type { Reader } from '../base/reader.ts';
-import type { Subscriptions } from '../history/subscriptions.ts';
+import type { Subscriptions } from '../changes/subscriptions.ts';
 import type { Secrets } from '../io/secrets.ts';
 import type { SlicedWorkQueue } from '../io/slices.ts';
 import type { Isolation } from '../liveness/leaderless.ts';

@@ -1,7 +1,7 @@
 import type { ConnectionThrottleLimits } from '../base/limits.ts';
 import { memoryBudget } from '../base/memory-budget.ts';
-import { ChangeBuffer } from '../history/change-buffer.ts';
-import { Subscriptions } from '../history/subscriptions.ts';
+import { ChangeBuffer } from '../changes/change-buffer.ts';
+import { Subscriptions } from '../changes/subscriptions.ts';
 import { type Logger, silentLogger } from '../io/logger.ts';
 import type { Secrets } from '../io/secrets.ts';
 import { SlicedWorkQueue } from '../io/slices.ts';

@@ -48,8 +48,8 @@ import type {
   SnapshotInfo,
   StorageOptions,
 } from './types.ts';
-import { historyEndSlot } from './undo/undo-history.ts';
-import type { HistoryShortfall } from './undo/undo-shortfall-monitor.ts';
+import { undoEndSlot } from './undo/undo-history.ts';
+import type { UndoHistoryShortfall } from './undo/undo-shortfall-monitor.ts';
 
 const SCRUB_BYTES_PER_SECOND = 1_048_576;
 const WARN_EVERY_MS = 60_000;
@@ -118,9 +118,9 @@ async function openLocked(
       await makeSure(disk, paths, store);
       const place = { disk, checksums, clusterId: superblock.clusterId };
       // An earlier start may have kept history, even if this one keeps none.
-      const dropHistory = async (directory: string): Promise<boolean> =>
+      const dropUndoHistory = async (directory: string): Promise<boolean> =>
         purgesHistory(options) && removeOldSegments({ ...place, directory }, paths, options);
-      await reserve.spend(() => moveLogIfNeeded(disk, paths, options.logger, dropHistory));
+      await reserve.spend(() => moveLogIfNeeded(disk, paths, options.logger, dropUndoHistory));
     }
     const parts = { disk, plainDisk, reclaimer, options, paths, locks, reserve, report };
     const directories = new MissingDirectoryWaiter(options.clock, paths.own);
@@ -182,7 +182,7 @@ export class Storage {
   private base: SnapshotInfo | null | undefined;
   private retention: Retention | null = null;
   /** As of the start, before any snapshot is found to be corrupt. */
-  private historyEndSlot = 0;
+  private undoEndSlot = 0;
   /** The log, or null until recovery has read it. */
   private opened: LogWriter | null = null;
   private directoryIds: DirectoryIds = { own: null, log: null, dataDir: null, dataLogDir: null };
@@ -224,7 +224,7 @@ export class Storage {
     );
     this.directoryIds = { own, log, dataDir, dataLogDir };
     await this.snapshots.open();
-    this.historyEndSlot = historyEndSlot(this.parts, this.snapshots.list());
+    this.undoEndSlot = undoEndSlot(this.parts, this.snapshots.list());
     const { adoption, installSlot } = this.superblock.current;
     await refuseForeignLog(this.logPlace());
     await removeStagedBut(this.logPlace(), adoption?.staged ?? null);
@@ -367,7 +367,7 @@ export class Storage {
       options,
       pool,
       place: this.logPlace(),
-      historyEndSlot: Math.min(this.historyEndSlot, base?.slot ?? 0),
+      undoEndSlot: Math.min(this.undoEndSlot, base?.slot ?? 0),
       onAllocation: (): void => this.retention?.check(),
       onOpened: (log: LogWriter): void => this.manage(log),
     };
@@ -394,7 +394,7 @@ export class Storage {
   private manage(log: LogWriter): void {
     const { parts, snapshots } = this;
     this.restorer = new MissingFileRestorer(parts, this.directoryIds, snapshots, log);
-    this.retention = new Retention(parts, snapshots, log, this.restorer, this.historyEndSlot);
+    this.retention = new Retention(parts, snapshots, log, this.restorer, this.undoEndSlot);
     this.retention.closeRemoved = async () => this.scrubber?.closeRemoved();
     if (parts.reclaimer !== null) parts.reclaimer.history = this.retention;
   }
@@ -462,28 +462,28 @@ export class Storage {
   }
 
   /** Whether this server keeps history for `quoll undo`, or all its files. */
-  get keepsHistory(): boolean {
-    return this.retention?.keepsHistory === true;
+  get keepsUndoHistory(): boolean {
+    return this.retention?.keepsUndoHistory === true;
   }
 
   /** The first slot that the log would have without the history. At least `log.firstSlot`. */
-  get firstSlotWithoutHistory(): number {
+  get firstSlotWithoutUndo(): number {
     return this.retention?.history.nextSlot ?? this.log.firstSlot;
   }
 
   /** The time of the oldest state that `quoll undo` can read from these files; null if unknown. */
-  get historyStartMs(): number | null {
+  get undoStartMs(): number | null {
     return this.retention?.history.startMs ?? null;
   }
 
   /** Null unless the history has been cut below a day. */
-  get historyShortfall(): HistoryShortfall | null {
+  get undoShortfall(): UndoHistoryShortfall | null {
     return this.retention?.shortfall.current ?? null;
   }
 
   /** The size of the files that only the history needs. */
-  get historyBytes(): number {
-    const { snapshots = 0, log = 0 } = this.retention?.historyBytes ?? {};
+  get undoBytes(): number {
+    const { snapshots = 0, log = 0 } = this.retention?.undoBytes ?? {};
     return snapshots + log;
   }
 
@@ -581,7 +581,7 @@ export class Storage {
     try {
       const staysLog = await this.log.holds(announced);
       // The reset ends the history, and may need its space first.
-      if (!staysLog) await this.retention?.dropHistory();
+      if (!staysLog) await this.retention?.dropUndoHistory();
       if (!staysLog) await this.superblock.update({ installSlot: slot, isLogAbsent: false });
       const info = await this.snapshots.take(temporary, announced);
       if (!staysLog) await resetLog(this.superblock, this.log, { slot, hash });
@@ -614,7 +614,7 @@ export class Storage {
       superblock: this.superblock,
       neededFiles: this.neededFiles,
       bytesPerSecond,
-      isHistory: (path) => this.parts.reclaimer !== null && history?.has(path) === true,
+      isForUndo: (path) => this.parts.reclaimer !== null && history?.has(path) === true,
       onCorruption: (corruption) => {
         history?.noteBroken(corruption.file);
         onCorruption(corruption);

@@ -61,7 +61,7 @@ export interface RecoveryReport {
   readonly warnings: string[];
 }
 
-export interface HistoryLimits {
+export interface UndoHistoryLimits {
   /** Null: a share of the volume. */
   readonly bytesMax: number | null;
   readonly keepMs: number;
@@ -96,7 +96,7 @@ export interface StorageOptions {
   /** Snapshots that are kept, at least 2; Infinity keeps them all, and all of the log. */
   readonly snapRetainCount?: number;
   /** Older files that are kept besides, for `quoll undo`. Default: none. */
-  readonly history?: HistoryLimits;
+  readonly history?: UndoHistoryLimits;
   readonly segmentBytesFirst?: number;
   readonly segmentBytesMax?: number;
   readonly reserveBytes?: number;
@@ -145,5 +145,5 @@ export interface DetectedCorruption {
   /** The file was deleted, which is no sign of a failing disk. */
   readonly isMissing?: boolean;
   /** Only `quoll log` and `quoll undo` would read the file, so nothing needs to replace it. */
-  readonly isHistory?: boolean;
+  readonly isForUndo?: boolean;
 }

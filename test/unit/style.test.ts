@@ -9,7 +9,7 @@ const COLUMNS_MAX = 100;
 const FUNCTION_LINES_MAX = 70;
 
 const CORES = ['base', 'protocol', 'state', 'paxos', 'gossip', 'liveness'];
-const ENGINE = [...CORES, 'io', 'security', 'config', 'storage', 'history', 'replica'];
+const ENGINE = [...CORES, 'io', 'security', 'config', 'storage', 'changes', 'replica'];
 const SERVER = [...ENGINE, 'server', 'cluster', 'datadir', 'archive', 'admin', 'runtime'];
 
 /** What each folder may import beside itself. Test helpers follow `LAYERS`, and tests are free. */
@@ -24,9 +24,9 @@ const IMPORTS: Record<string, readonly string[]> = {
   security: ['base', 'protocol', 'io'],
   config: ['base', 'protocol', 'paxos', 'security'],
   storage: ['base', 'io'],
-  history: ['base', 'protocol', 'state', 'io'],
+  changes: ['base', 'protocol', 'state', 'io'],
   replica: ['base', 'protocol', 'state', 'paxos', 'liveness', 'io'],
-  server: ['base', 'protocol', 'state', 'history', 'liveness', 'replica', 'io', 'security'],
+  server: ['base', 'protocol', 'state', 'changes', 'liveness', 'replica', 'io', 'security'],
   cluster: ENGINE,
   datadir: [...ENGINE, 'cluster'],
   archive: [...ENGINE, 'cluster', 'datadir'],

@@ -14,7 +14,7 @@ export const RULES = [
   ['src/cluster/', 'sim/few ensemble/kill ensemble/replace ensemble/observer slow/outages'],
   ['src/storage/', 'sim/few durability/kill ensemble/damage durability/strace'],
   ['src/server/', 'resources/calls sim/few operators/tenants differential/standalone'],
-  ['src/history/', 'sim/few'],
+  ['src/changes/', 'sim/few'],
   ['src/io/', 'durability/kill threads'],
   ['src/security/', 'security'],
   ['src/config/', 'package/tutorial differential/names'],

@@ -1,5 +1,5 @@
 import { hasReason, isDiskBlocked, type ServiceState } from '../../server/service/state.ts';
-import type { HistoryShortfall } from '../../storage/undo/undo-shortfall-monitor.ts';
+import type { UndoHistoryShortfall } from '../../storage/undo/undo-shortfall-monitor.ts';
 import type { Diagnosis } from '../diagnosis.ts';
 import type { ReplicaFacts } from '../replica-facts.ts';
 import {
@@ -41,7 +41,7 @@ export interface HealthReport extends Partial<ReplicaFacts> {
   /** How far back `quoll undo` can go with its files. Absent up to version 0.7.0. */
   readonly historyMs?: number | undefined;
   /** Only while that history is cut below a day. Absent up to version 0.8.0. */
-  readonly historyShortfall?: HistoryShortfall | undefined;
+  readonly undoShortfall?: UndoHistoryShortfall | undefined;
   readonly refusesWrites: boolean;
   readonly isDiskStalled?: boolean;
   readonly diagnosis?: Diagnosis | undefined;
@@ -87,7 +87,7 @@ export function healthReportOf(status: ServerStatus): HealthReport {
     usedBytes: usedBytesOf(status, conf),
     volume: status.volume?.() ?? null,
     historyMs: status.storage.historyMs() ?? undefined,
-    historyShortfall: status.storage.historyShortfall?.() ?? undefined,
+    undoShortfall: status.storage.undoShortfall?.() ?? undefined,
     refusesWrites: hasReason(service, 'disk-full'),
     isDiskStalled: isDiskBlocked(service),
     diagnosis: status.diagnosis?.() ?? undefined,

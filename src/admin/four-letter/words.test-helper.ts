@@ -45,7 +45,7 @@ export const STATUS: ServerStatus = {
     snapshotsFailed: () => 1,
     snapshotCount: () => 3,
     historyMs: () => 90_000_000,
-    historyBytes: () => 4_096,
+    undoBytes: () => 4_096,
     logBytes: () => 4_096,
   },
   loopDelay: null,

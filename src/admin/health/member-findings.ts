@@ -3,8 +3,8 @@ import type { Reason } from '../../server/service/state.ts';
 import { excessiveLag } from '../lag-limits.ts';
 import { hasAny, isActive, type PolledMember, REJECTED } from './facts.ts';
 import { finding, type HealthFinding, isReplicated, reasonFinding } from './finding.ts';
-import { shortHistoryFinding } from './history-finding.ts';
 import type { MemberReachability, Reachability } from './reachability.ts';
+import { shortHistoryFinding } from './undo-finding.ts';
 
 export interface MemberFinding extends HealthFinding {
   /** A server of another ensemble has reported it. */
@@ -45,7 +45,7 @@ export function* memberFindings(
   }
   if (member.health?.isSecurePortClosed)
     yield finding('tls-port-closed', `${name} has no key store, so its TLS port is closed`);
-  const shortfall = member.health?.historyShortfall;
+  const shortfall = member.health?.undoShortfall;
   if (shortfall) yield shortHistoryFinding(name, shortfall);
   const votes = reached === 'up' && service?.countsForQuorum === true;
   const lagSlots = votes ? reachability.linkOf(member)?.lagSlots : 0;

@@ -156,7 +156,7 @@ function emitOwn(status: ServerStatus, context: ServerContext, sink: MetricsSink
   sink.gauge('quoll_log_bytes_since_snapshot', storage.logBytes());
   sink.gauge('quoll_snapshot_count', storage.snapshotCount());
   sink.gauge('quoll_undo_history_seconds', Math.floor((storage.historyMs() ?? 0) / 1_000));
-  sink.gauge('quoll_undo_history_bytes', storage.historyBytes());
+  sink.gauge('quoll_undo_history_bytes', storage.undoBytes());
   sink.counter('quoll_corrupt_files_found', status.corruptFiles?.count ?? 0);
   sink.gauge('quoll_pending_bytes', replica.pendingBytes);
   sink.counter('quoll_commands_applied', replica.stats.commandsApplied);

@@ -417,7 +417,7 @@ export class Archiver implements ArchiveStatus {
     const { storage } = this.options.source;
     const { tip } = this.progress;
     // The undo history may take long to upload, while nothing recent could be restored.
-    if (tip === null) return storage.firstSlotWithoutHistory <= 1;
+    if (tip === null) return storage.firstSlotWithoutUndo <= 1;
     return tip.slot + 1 >= storage.log.firstSlot;
   }
 

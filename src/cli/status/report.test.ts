@@ -78,7 +78,7 @@ async function check(
         ],
       }),
       mode: () => (id === 1 ? 'leader' : 'follower'),
-      storage: { ...STATUS.storage, historyShortfall: () => (fault === 'cut' ? SHORTFALL : null) },
+      storage: { ...STATUS.storage, undoShortfall: () => (fault === 'cut' ? SHORTFALL : null) },
       isSecurePortClosed: fault === 'keyless',
       volume: () => volume,
       sequenceCounter: () => sequenceCounter,

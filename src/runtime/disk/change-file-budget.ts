@@ -1,7 +1,7 @@
 import type { Anchor } from '../../base/anchor.ts';
+import type { ChangeBuffer } from '../../changes/change-buffer.ts';
 import type { ServerConfig } from '../../config/server-config.ts';
-import { discardHistory, saveHistory } from '../../datadir/history-file.ts';
-import type { ChangeBuffer } from '../../history/change-buffer.ts';
+import { discardChangeFile, saveChangeFile } from '../../datadir/change-file.ts';
 import { historyBytesFor } from '../../storage/space/space-budget.ts';
 import type { Storage } from '../../storage/storage.ts';
 import type { Platform } from '../io.ts';
@@ -25,7 +25,9 @@ export class ChangeFileBudget {
   discard(): Promise<void> {
     const { io, config } = this.options;
     // A file that stays only takes space.
-    this.discarded ??= discardHistory({ disk: io.disk, dataDir: config.dataDir }).catch(() => {});
+    this.discarded ??= discardChangeFile({ disk: io.disk, dataDir: config.dataDir }).catch(
+      () => {},
+    );
     return this.discarded;
   }
 
@@ -34,6 +36,6 @@ export class ChangeFileBudget {
     await this.discard();
     const bytesMax = historyBytesFor(await storage.spareBytes().catch(() => 0));
     const place = { ...io, dataDir: config.dataDir, clusterId: storage.identity.clusterId };
-    await saveHistory(place, history, applied, bytesMax);
+    await saveChangeFile(place, history, applied, bytesMax);
   }
 }

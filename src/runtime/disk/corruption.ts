@@ -34,10 +34,10 @@ export class CorruptionRepair {
     this.options = options;
   }
 
-  handle({ kind, file, slot, message, isHistory }: DetectedCorruption): void {
+  handle({ kind, file, slot, message, isForUndo }: DetectedCorruption): void {
     const { logger } = this.options;
     const fields = { file, slot, reason: message };
-    if (isHistory === true) {
+    if (isForUndo === true) {
       logger.error(fields, 'corrupt file in the history: undo may not reach it; check the disk');
     } else if (kind === 'metadata') {
       logger.error(fields, 'corrupt metadata file: writing it again; check the disk');

@@ -1,5 +1,5 @@
 import type { ServerConfig } from '../../config/server-config.ts';
-import { readHistory } from '../../datadir/history-file.ts';
+import { readChangeFile } from '../../datadir/change-file.ts';
 import { type Recovered, recover } from '../../datadir/recover.ts';
 import { CONTENT_TIMES } from '../../datadir/times.ts';
 import type { Logger } from '../../io/logger.ts';
@@ -64,7 +64,7 @@ export class DataDirectory {
     const { historyBytes: bytes, dataDir } = config;
     const place = { ...io, dataDir, clusterId: storage.identity.clusterId };
     const recovered = await recover({
-      history: bytes === 0 ? undefined : { bytes, saved: await readHistory(place) },
+      history: bytes === 0 ? undefined : { bytes, saved: await readChangeFile(place) },
       storage,
       stopped,
       written,

@@ -27,7 +27,7 @@ export function fetchSource(
       return storage.log.bytesAppended;
     },
     isOld: (slot) => {
-      const firstSlot = Math.max(storage.firstSlotWithoutHistory, storage.holds.firstUnheldSlot);
+      const firstSlot = Math.max(storage.firstSlotWithoutUndo, storage.holds.firstUnheldSlot);
       return firstSlot > storage.log.firstSlot && slot <= firstSlot;
     },
     holdLog: (identity, slot) => storage.holds.take(hexOf(identity), slot),

@@ -76,7 +76,7 @@ export class ObserverPeering implements Peering {
       clock,
       hello,
       prefersSnapshot: options.prefersSnapshot,
-      keepsHistory: () => this.target.keepsHistory,
+      keepsUndoHistory: () => this.target.keepsUndoHistory,
       leaderDecidedSlot: () => this.leaderDecidedSlot,
       hold: role.logHold,
       peers: () => this.sources(),

@@ -2,8 +2,8 @@ import { equalBytes } from '../../base/bytes.ts';
 import type { Reader } from '../../base/reader.ts';
 import { DecodeError } from '../../base/reader.ts';
 import { utf8Decode, utf8Encode } from '../../base/utf8.ts';
-import type { DetailsWriter } from '../../history/page-writer.ts';
-import { SubscriptionScope } from '../../history/subscription-scope.ts';
+import type { DetailsWriter } from '../../changes/page-writer.ts';
+import { SubscriptionScope } from '../../changes/subscription-scope.ts';
 import {
   AdjustFlag,
   CHANGES_PATH,

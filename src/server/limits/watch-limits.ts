@@ -1,6 +1,6 @@
 import { SUBSCRIPTIONS_PER_CONNECTION_MAX } from '../../base/limits.ts';
 import { admitsMore, admitsReturn, type SharedUse } from '../../base/shared-limit.ts';
-import { type Subscriptions, subscriptionBytes } from '../../history/subscriptions.ts';
+import { type Subscriptions, subscriptionBytes } from '../../changes/subscriptions.ts';
 import { Err } from '../../protocol/constants.ts';
 import { FEW_WATCHES_BYTES, watchBytes } from '../../replica/watches/table.ts';
 import type { Caller } from '../caller.ts';

@@ -22,7 +22,7 @@ export const CHANGE_BUGS: readonly PlantedBug[] = [
     ...bug(
       'a slow subscriber skips what the history has dropped',
       'a gap is an explicit error',
-      'history/subscriptions.ts',
+      'changes/subscriptions.ts',
       'if (subscription.cursor < this.history.start) this.endOverrun(subscription);\n      else if',
       'subscription.cursor = Math.max(subscription.cursor, this.history.start);\n      if',
     ),
@@ -31,7 +31,7 @@ export const CHANGE_BUGS: readonly PlantedBug[] = [
   bug(
     'a position before the history starts at its oldest change',
     'a position that is too old is an explicit error, also after a snapshot install',
-    'history/change-buffer.ts',
+    'changes/change-buffer.ts',
     'if (mark === undefined) return PositionErr.tooOld;',
     'if (mark === undefined) return this.start;',
   ),
@@ -62,21 +62,21 @@ export const CHANGE_BUGS: readonly PlantedBug[] = [
   bug(
     'a subscriber without credit gets a progress mark',
     'a progress mark follows every change before it',
-    'history/subscription.ts',
+    'changes/subscription.ts',
     'return this.close(budgetBytes, this.cursor === LIVE);',
     'return this.close(budgetBytes, this.walk === null);',
   ),
   bug(
     'a listing keeps the stat that a parent had before its children changed',
     'a listing is the tree at one zxid',
-    'history/subscription.ts',
+    'changes/subscription.ts',
     'if (this.walk !== null) this.listParent(record);',
     '',
   ),
   bug(
     'the history stores no ACLs',
     'ACLs apply to every change',
-    'history/change-buffer.ts',
+    'changes/change-buffer.ts',
     '!== 0 ? 0 : acl.encoded.length;',
     '!== 0 ? 0 : 0;',
   ),

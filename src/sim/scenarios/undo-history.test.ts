@@ -124,7 +124,7 @@ it('a corrupt segment of the history does not hide the recent log', async () => 
 it('idle servers give the space to other programs, and refuse no write', async () => {
   const { bed, client } = await afterDelete([]);
   const historyBytes = (): number[] =>
-    [...bed.statuses.values()].map(({ storage }) => storage.historyBytes());
+    [...bed.statuses.values()].map(({ storage }) => storage.undoBytes());
   expect(Math.min(...historyBytes())).toBeGreaterThan(0);
   for (const { disk } of bed.servers) {
     const { usedBytes } = disk;
@@ -134,7 +134,7 @@ it('idle servers give the space to other programs, and refuse no write', async (
   await bed.world.run(6_000_000);
   expect(historyBytes()).toEqual([0, 0, 0]);
   for (const status of bed.statuses.values())
-    expect(healthReportOf(status).historyShortfall?.cause).toBe('disk-space');
+    expect(healthReportOf(status).undoShortfall?.cause).toBe('disk-space');
   await bed.settle(client.setData('/', VALUE));
   expect(bed.count('disk full')).toBe(0);
 });

@@ -25,7 +25,7 @@ export interface ScrubberOptions {
   readonly clock: Clock;
   readonly logger: Logger;
   readonly bytesPerSecond: number;
-  readonly isHistory: (path: string) => boolean;
+  readonly isForUndo: (path: string) => boolean;
   readonly onCorruption: (corruption: DetectedCorruption) => void;
 }
 
@@ -229,10 +229,10 @@ export class Scrubber {
   }
 
   private report({ kind, path, isRequired, stopUsing }: Target, error: Error): void {
-    const { isHistory, onCorruption } = this.options;
+    const { isForUndo, onCorruption } = this.options;
     const slot = error instanceof StorageError ? error.slot : -1;
     const found = { kind, file: path, slot, message: error.message };
-    const corruption = isHistory(path) ? { ...found, isHistory: true } : found;
+    const corruption = isForUndo(path) ? { ...found, isForUndo: true } : found;
     if (error instanceof StorageError || isDiskError(error, 'EIO')) {
       stopUsing();
       onCorruption(corruption);

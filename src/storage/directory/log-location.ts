@@ -33,13 +33,13 @@ export async function isMovePending(disk: Disk, paths: StoragePaths): Promise<bo
 
 /**
  * Moves the log into a new dataLogDir. Writing `LOCATION` commits; every step can be repeated.
- * `dropHistory` shortens a log that does not fit there, and returns false if it cannot.
+ * `dropUndoHistory` shortens a log that does not fit there, and returns false if it cannot.
  */
 export async function moveLogIfNeeded(
   disk: Disk,
   paths: StoragePaths,
   logger: Logger,
-  dropHistory: (directory: string) => Promise<boolean>,
+  dropUndoHistory: (directory: string) => Promise<boolean>,
 ): Promise<void> {
   if (paths.logParent === paths.own) return;
   const from = pathsOf(paths.dataDir).log;
@@ -48,7 +48,7 @@ export async function moveLogIfNeeded(
     await createAtomically(disk, paths.logParent, MOVING, async () => {});
     await disk.syncDirectory(paths.dataLogDir);
     await copyLog(disk, from, paths.log).catch(async (error: unknown) => {
-      if (!isDiskError(error, 'ENOSPC') || !(await dropHistory(from))) throw error;
+      if (!isDiskError(error, 'ENOSPC') || !(await dropUndoHistory(from))) throw error;
       await copyLog(disk, from, paths.log);
     });
     await writeLocation(disk, paths);

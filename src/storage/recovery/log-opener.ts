@@ -26,7 +26,7 @@ const SEGMENT_BYTES_MAX = 16_777_216;
 export interface OpeningParts extends StorageParts {
   readonly place: LogPlace;
   /** See `RecoveryOptions`. */
-  readonly historyEndSlot: number;
+  readonly undoEndSlot: number;
   readonly pool: BlockPool | undefined;
   readonly onAllocation: () => void;
   /** The log allocates segments from now on, although recovery has not ended. */
@@ -83,7 +83,7 @@ export class LogOpener {
         acceptLoss: options.acceptLoss ?? false,
         repair: options.repair ?? false,
         segmentBytesFirst: options.segmentBytesFirst ?? SEGMENT_BYTES_FIRST,
-        historyEndSlot: this.parts.historyEndSlot,
+        undoEndSlot: this.parts.undoEndSlot,
         pool: this.parts.pool,
         logStart,
         isCorrupt,

@@ -43,7 +43,7 @@ export interface RecoveryOptions {
   readonly repair: boolean;
   readonly segmentBytesFirst: number;
   /** The log up to this slot is history, whose segments need not be opened. 0 opens all. */
-  readonly historyEndSlot: number;
+  readonly undoEndSlot: number;
   /** From the superblock: where the log starts, and whether it lacks entries. */
   readonly logStart: LogStart;
   readonly isCorrupt: boolean;
@@ -193,9 +193,9 @@ export class LogRecovery {
 
   /** An abandoned log is set aside as a whole, so all its segments are needed. */
   private async find(): Promise<void> {
-    const { place, historyEndSlot } = this.options;
-    if (historyEndSlot > 0) {
-      const { found, older } = await findRecentSegments(place, historyEndSlot);
+    const { place, undoEndSlot } = this.options;
+    if (undoEndSlot > 0) {
+      const { found, older } = await findRecentSegments(place, undoEndSlot);
       const newest = found.at(-1)?.segment;
       if (newest !== undefined && !isGivenUp(newest.sequence, this.options)) {
         this.found = found;

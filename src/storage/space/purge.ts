@@ -20,7 +20,7 @@ export function retainCountOf({ snapRetainCount }: StorageOptions): number {
 /**
  * Removes all but the newest `keep` snapshots, and the log before the oldest remaining one. Every
  * remaining snapshot can thus be replayed to the present. With fewer than two snapshots the log is
- * not trimmed, because it is the only fallback. The snapshots at `historySlots` remain too; slot 0
+ * not trimmed, because it is the only fallback. The snapshots at `undoSlots` remain too; slot 0
  * stands for the empty tree, and keeps the whole log.
  */
 export async function purge(
@@ -29,7 +29,7 @@ export async function purge(
   snapshots: Snapshots,
   log: LogWriter,
   keep: number,
-  historySlots: readonly number[],
+  undoSlots: readonly number[],
 ): Promise<void> {
   const kept = Math.max(keep, SNAPSHOTS_KEPT_MIN);
   const known = snapshots.list();
@@ -37,7 +37,7 @@ export async function purge(
   const unread = known.slice(0, -kept).filter((old) => !snapshots.isPinned(old));
   for (const old of unread) {
     // Its reader also needs the log that follows it. A later purge removes both.
-    if (snapshots.isPinned(old) || historySlots.includes(old.slot)) continue;
+    if (snapshots.isPinned(old) || undoSlots.includes(old.slot)) continue;
     // An operator may have deleted it to free space.
     await removeIfThere(disk, old.file);
     // Sync each removal. If they reached the disk out of order, a crash could bring back a snapshot
@@ -47,7 +47,7 @@ export async function purge(
   }
   const oldest = snapshots.list()[0];
   if (oldest !== undefined && snapshots.list().length >= SNAPSHOTS_KEPT_MIN) {
-    await log.trim(historySlots.includes(0) ? 0 : oldest.slot);
+    await log.trim(undoSlots.includes(0) ? 0 : oldest.slot);
   }
 }
 

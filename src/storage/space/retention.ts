@@ -6,7 +6,7 @@ import { indexAfter } from '../log/segment-file.ts';
 import type { StorageParts } from '../parts.ts';
 import type { Snapshots } from '../snapshots/snapshots.ts';
 import { UndoHistory } from '../undo/undo-history.ts';
-import { HistoryShortfallMonitor } from '../undo/undo-shortfall-monitor.ts';
+import { UndoShortfallMonitor } from '../undo/undo-shortfall-monitor.ts';
 import { LogHolds } from './log-holds.ts';
 import { purge, retainCountOf, SNAPSHOTS_KEPT_MIN } from './purge.ts';
 import type { Reclaimable } from './reclaimer.ts';
@@ -14,11 +14,11 @@ import {
   bytesOf,
   type DiskUsage,
   fits,
-  type HistoryRoom,
   intervalBytes,
   isLow,
   retainableIntervalBytes,
   type Sizes,
+  type UndoHistoryRoom,
   undoRoomFor,
 } from './space-budget.ts';
 
@@ -44,7 +44,7 @@ interface Measurement {
 /** Keeps snapshots and log within their volumes: purges them, and asks for early snapshots. */
 export class Retention implements Reclaimable {
   readonly history: UndoHistory;
-  readonly shortfall: HistoryShortfallMonitor;
+  readonly shortfall: UndoShortfallMonitor;
   readonly holds: LogHolds;
   removals = 0;
   /** Closes files that a purge has removed. */
@@ -71,7 +71,7 @@ export class Retention implements Reclaimable {
     snapshots: Snapshots,
     log: LogWriter,
     files: MissingFileRestorer,
-    historyEndSlot: number,
+    undoEndSlot: number,
   ) {
     this.files = files;
     this.parts = parts;
@@ -81,21 +81,21 @@ export class Retention implements Reclaimable {
     this.wanted = retainCountOf(parts.options);
     this.logBytesMin = parts.options.intervalBytesMin ?? LOG_BYTES_MIN;
     this.lowestReported = this.wanted;
-    this.history = new UndoHistory(parts, snapshots, log, historyEndSlot);
-    this.shortfall = new HistoryShortfallMonitor(parts.options, log);
+    this.history = new UndoHistory(parts, snapshots, log, undoEndSlot);
+    this.shortfall = new UndoShortfallMonitor(parts.options, log);
   }
 
-  get keepsHistory(): boolean {
+  get keepsUndoHistory(): boolean {
     return this.wanted === Number.POSITIVE_INFINITY || this.parts.reclaimer !== null;
   }
 
   /** Zero on a server without history, whose old files only await the next purge. */
-  get historyBytes(): Sizes {
+  get undoBytes(): Sizes {
     return this.parts.reclaimer === null ? NOTHING : this.history.bytes;
   }
 
   get bytesOnVolumes(): Sizes {
-    return onVolumes(this.historyBytes, this.measured?.usage.isShared === true);
+    return onVolumes(this.undoBytes, this.measured?.usage.isShared === true);
   }
 
   /** Also purges between snapshots from now on, since other programs may fill the volume. */
@@ -124,15 +124,15 @@ export class Retention implements Reclaimable {
   }
 
   halve(): Promise<void> {
-    return this.inTurn(() => this.giveUpSpace(sumOf(this.historyBytes) / 2));
+    return this.inTurn(() => this.giveUpSpace(sumOf(this.undoBytes) / 2));
   }
 
-  /** Unlike `dropHistory`, it reports the loss as that of a full disk. */
+  /** Unlike `dropUndoHistory`, it reports the loss as that of a full disk. */
   reclaimAll(): Promise<void> {
     return this.inTurn(() => this.giveUpSpace(0));
   }
 
-  dropHistory(): Promise<void> {
+  dropUndoHistory(): Promise<void> {
     return this.inTurn(() => this.shortenTo(0));
   }
 
@@ -151,7 +151,7 @@ export class Retention implements Reclaimable {
     if (!isLow(usage) || snapshotBytes > spareBytes + this.parts.reserve.bytes / 2) return false;
     // The log after a snapshot that a peer is reading cannot be trimmed.
     if (snapshots.list().some((info) => snapshots.isPinned(info))) return false;
-    const closedBytes = bytesOf(this.log.segments.slice(0, -1)) - this.historyBytes.log;
+    const closedBytes = bytesOf(this.log.segments.slice(0, -1)) - this.undoBytes.log;
     return closedBytes > SNAPSHOTS_KEPT_MIN * snapshotBytes;
   }
 
@@ -229,7 +229,7 @@ export class Retention implements Reclaimable {
   }
 
   private get watchesRoom(): boolean {
-    return sumOf(this.historyBytes) > 0 || this.shortfall.current !== null;
+    return sumOf(this.undoBytes) > 0 || this.shortfall.current !== null;
   }
 
   private scheduleChecks(): void {
@@ -267,14 +267,14 @@ export class Retention implements Reclaimable {
   }
 
   /** Removes history only. */
-  private async shorten(room: HistoryRoom | null): Promise<void> {
+  private async shorten(room: UndoHistoryRoom | null): Promise<void> {
     const { files } = this;
-    if (sumOf(this.historyBytes) === 0 || (room !== null && this.history.isSettled(room))) return;
+    if (sumOf(this.undoBytes) === 0 || (room !== null && this.history.isSettled(room))) return;
     if (!files.isDetached && (await files.areDirectoriesInPlace())) await this.remove(room);
   }
 
   /** Removes what is neither retained nor part of a history that fits into `room`. */
-  private async remove(room: HistoryRoom | null): Promise<void> {
+  private async remove(room: UndoHistoryRoom | null): Promise<void> {
     const { history, snapshots, log } = this;
     const { plainDisk, paths } = this.parts;
     const oldest = log.segments[0];
@@ -291,7 +291,7 @@ export class Retention implements Reclaimable {
   }
 
   /** Null if there is no room for history. */
-  private roomIn({ usage, volumes }: Measurement): HistoryRoom | null {
+  private roomIn({ usage, volumes }: Measurement): UndoHistoryRoom | null {
     const { options, reclaimer } = this.parts;
     if (reclaimer === null || !this.log.hasDiskSpace) return null;
     const snapshotBytes = this.snapshots.list().at(-1)?.bytes ?? 0;
@@ -316,14 +316,14 @@ export class Retention implements Reclaimable {
     const missingBytes = (await reserve.existsIn(paths.own)) ? 0 : reserve.bytes;
     const [data, log] = await Promise.all([disk.space(paths.snapshots), disk.space(paths.log)]);
     const isShared = data.device === log.device;
-    const { historyBytes, snapshots } = this;
-    const history = onVolumes(historyBytes, isShared);
+    const { undoBytes, snapshots } = this;
+    const history = onVolumes(undoBytes, isShared);
     // A full quota does not show in the free space of the file system.
     const { hasDiskSpace } = this.log;
     const usage = {
       used: {
-        snapshots: bytesOf(snapshots.list()) + snapshots.unfinishedBytes - historyBytes.snapshots,
-        log: bytesOf(this.log.segments) - historyBytes.log,
+        snapshots: bytesOf(snapshots.list()) + snapshots.unfinishedBytes - undoBytes.snapshots,
+        log: bytesOf(this.log.segments) - undoBytes.log,
       },
       free: {
         snapshots: data.freeBytes + history.snapshots,

@@ -8,7 +8,7 @@ const RETAINED_SHARE = 5 / 8;
 /** Of the budget: log growth between two snapshots. Less free space than that counts as low. */
 const INTERVAL_SHARE = 1 / 8;
 /** Of the free space at shutdown. The file stays until the next process writes a snapshot. */
-const HISTORY_SHARE_OF_SPARE = 1 / 8;
+const UNDO_SHARE_OF_SPARE = 1 / 8;
 const UNDO_SHARE_OF_VOLUME = 1 / 10;
 const UNDO_BYTES_MAX = 8_589_934_592;
 /**
@@ -42,7 +42,7 @@ export interface DiskUsage {
 }
 
 /** The most that the history for `quoll undo` may take: of each kind of file, and in all. */
-export interface HistoryRoom extends Sizes {
+export interface UndoHistoryRoom extends Sizes {
   readonly total: number;
 }
 
@@ -73,7 +73,7 @@ export function undoRoomFor(
   volumes: Sizes,
   snapshotBytes: number,
   bytesMax: number | null,
-): HistoryRoom {
+): UndoHistoryRoom {
   const roomOn = (kind: keyof Sizes): number => {
     const usedBytes = used.log + used.snapshots;
     const low = Math.min(volumes[kind] * UNDO_LEAVES_SHARE, UNDO_LEAVES_BYTES + usedBytes);
@@ -117,7 +117,7 @@ export function volumeBytesFor(
 }
 
 export function historyBytesFor(spareBytes: number): number {
-  return Math.max(0, spareBytes) * HISTORY_SHARE_OF_SPARE;
+  return Math.max(0, spareBytes) * UNDO_SHARE_OF_SPARE;
 }
 
 /** Space that other programs do not use on the log's volume. */

@@ -80,7 +80,7 @@ async function start(
     clock.tick();
     await settle();
   };
-  const hours = (): number => (clock.nowMs - (storage.historyStartMs ?? Number.NaN)) / HOUR_MS;
+  const hours = (): number => (clock.nowMs - (storage.undoStartMs ?? Number.NaN)) / HOUR_MS;
   const slots = (): number[] => storage.snapshots.list().map(({ slot }) => slot);
   await idle();
   return { ...recovered, disk, clock, complaints, shortfalls, dated, run, idle, hours, slots };
@@ -100,7 +100,7 @@ describe('the history', () => {
     }
     clock.nowMs += 24 * HOUR_MS;
     await idle();
-    expect([storage.historyBytes, slots()]).toEqual([0, [144, 146, 148]]);
+    expect([storage.undoBytes, slots()]).toEqual([0, [144, 146, 148]]);
   });
 
   it.each([
@@ -114,18 +114,18 @@ describe('the history', () => {
         await run(1);
       }
       await settle();
-      expect(own.disk.usedBytes() - plain.disk.usedBytes()).toBe(own.storage.historyBytes);
-      expect(own.storage.historyBytes).toBeLessThanOrEqual(bytesMax);
-      expect(own.storage.firstSlotWithoutHistory).toBe(plain.storage.log.firstSlot);
+      expect(own.disk.usedBytes() - plain.disk.usedBytes()).toBe(own.storage.undoBytes);
+      expect(own.storage.undoBytes).toBeLessThanOrEqual(bytesMax);
+      expect(own.storage.firstSlotWithoutUndo).toBe(plain.storage.log.firstSlot);
     }
-    expect(own.storage.historyBytes).toBeGreaterThan(bytesMax / 2);
-    expect([own.storage.keepsHistory, plain.storage.keepsHistory]).toEqual([true, false]);
+    expect(own.storage.undoBytes).toBeGreaterThan(bytesMax / 2);
+    expect([own.storage.keepsUndoHistory, plain.storage.keepsUndoHistory]).toEqual([true, false]);
   });
 
   it('is off on a volume of unknown size', async () => {
     const { storage, run, slots } = await start(new SimDisk());
     await run(10);
-    expect([storage.keepsHistory, slots()]).toEqual([false, [16, 18, 20]]);
+    expect([storage.keepsUndoHistory, slots()]).toEqual([false, [16, 18, 20]]);
   });
 
   it('is off on a tmpfs, unless its size is set', async () => {
@@ -134,7 +134,7 @@ describe('the history', () => {
       const space = disk.space.bind(disk);
       disk.space = async (directory) => ({ ...(await space(directory)), isInMemory: true });
       const { storage } = await start(disk, bytesMax);
-      expect(storage.keepsHistory).toBe(bytesMax !== null);
+      expect(storage.keepsUndoHistory).toBe(bytesMax !== null);
     }
   });
 
@@ -168,7 +168,7 @@ describe('the history', () => {
     before.disk.flipBit(newest?.file as string, 8 * 500);
     const one = await start(before.disk);
     expect(one.snapshotSlot).toBe(38);
-    expect(one.storage.firstSlotWithoutHistory).toBe(before.storage.firstSlotWithoutHistory);
+    expect(one.storage.firstSlotWithoutUndo).toBe(before.storage.firstSlotWithoutUndo);
     await one.storage.close();
     for (const { file } of one.storage.snapshots.list().slice(-2)) one.disk.flipBit(file, 8 * 500);
     const all = await start(one.disk);
@@ -215,9 +215,9 @@ describe('when space is short, the history goes first', () => {
     const { disk, storage, complaints, run, idle, slots } = await start();
     await run(20);
     await settle();
-    disk.capacityBytes = disk.usedBytes() - storage.historyBytes + 10_000;
+    disk.capacityBytes = disk.usedBytes() - storage.undoBytes + 10_000;
     await idle();
-    expect([storage.historyBytes, slots(), complaints]).toEqual([0, [36, 38, 40], []]);
+    expect([storage.undoBytes, slots(), complaints]).toEqual([0, [36, 38, 40], []]);
   });
 
   it('at a quota, for segments and snapshots', async () => {
@@ -225,7 +225,7 @@ describe('when space is short, the history goes first', () => {
     await run(40);
     await snapshotAtTail(storage, dated(100_000));
     expect([slots().slice(-3), complaints]).toEqual([[116, 118, 120], []]);
-    expect(storage.historyShortfall?.cause).toBe('disk-space');
+    expect(storage.undoShortfall?.cause).toBe('disk-space');
   });
 
   it("for a peer's snapshot", async () => {
@@ -241,16 +241,16 @@ describe('when space is short, the history goes first', () => {
     const { disk, storage, complaints, run, dated } = await start();
     await run(20);
     await settle();
-    const bytes = storage.historyBytes;
+    const bytes = storage.undoBytes;
     const suffix = failing === 'write' ? '.qlog' : '.qlog.tmp';
     disk.fault = (operation, path) =>
-      operation === failing && path.endsWith(suffix) && storage.historyBytes >= bytes
+      operation === failing && path.endsWith(suffix) && storage.undoBytes >= bytes
         ? 'ENOSPC'
         : null;
     await append(storage, [dated(3_500)]);
     await settle();
     expect([disk.paths().includes(RESERVE), complaints]).toEqual([true, []]);
-    expect(storage.historyBytes).toBeLessThanOrEqual(bytes / 2);
+    expect(storage.undoBytes).toBeLessThanOrEqual(bytes / 2);
   });
 
   it.each([400_000, 0])('for a dataLogDir that cannot take it, at a limit of %i', async (limit) => {
@@ -272,7 +272,7 @@ it('the scrubber reads the history last, and a gap shortens it', async () => {
   const found: DetectedCorruption[] = [];
   storage.scrub((corruption) => found.push(corruption));
   await idle();
-  expect(found.map(({ file, isHistory }) => [file, isHistory])).toEqual([
+  expect(found.map(({ file, isForUndo }) => [file, isForUndo])).toEqual([
     [newest?.file, undefined],
     [oldest?.path, true],
   ]);
@@ -283,7 +283,7 @@ describe('a history below a day', () => {
   /** Leaves this share of the volume free, if the history counts as free. */
   function fill({ disk, storage }: Awaited<ReturnType<typeof start>>, share: number): () => void {
     const { usedBytes } = disk;
-    const othersBytes = (1 - share) * disk.capacityBytes - disk.usedBytes() + storage.historyBytes;
+    const othersBytes = (1 - share) * disk.capacityBytes - disk.usedBytes() + storage.undoBytes;
     disk.usedBytes = () => usedBytes.call(disk) + othersBytes;
     return () => {
       disk.usedBytes = usedBytes;
@@ -295,28 +295,28 @@ describe('a history below a day', () => {
     disk.capacityBytes = 1_000_000;
     const { storage, clock, shortfalls, run, idle } = await start(disk);
     await run(10);
-    expect([storage.historyShortfall, shortfalls]).toEqual([null, []]);
+    expect([storage.undoShortfall, shortfalls]).toEqual([null, []]);
     await run(20);
-    expect([storage.historyShortfall?.cause, shortfalls.length]).toEqual(['default-size', 1]);
+    expect([storage.undoShortfall?.cause, shortfalls.length]).toEqual(['default-size', 1]);
     await run(24);
     expect(shortfalls).toHaveLength(2);
     clock.nowMs += 24 * HOUR_MS;
     await idle();
-    expect([storage.historyShortfall, shortfalls.length]).toEqual([null, 2]);
+    expect([storage.undoShortfall, shortfalls.length]).toEqual([null, 2]);
   });
 
   it.each([null, 100_000, 0])('with a size of %s is reported only on a full disk', async (size) => {
     const server = await start(newDisk(), size);
     const { storage, shortfalls, run, idle } = server;
     await run(40);
-    expect([storage.historyShortfall, shortfalls]).toEqual([null, []]);
+    expect([storage.undoShortfall, shortfalls]).toEqual([null, []]);
     const free = fill(server, 0.2);
     await idle();
     await run(2);
-    expect(storage.historyShortfall?.cause).toBe(size === 0 ? undefined : 'disk-space');
+    expect(storage.undoShortfall?.cause).toBe(size === 0 ? undefined : 'disk-space');
     free();
     await idle();
-    expect(storage.historyShortfall).toBeNull();
+    expect(storage.undoShortfall).toBeNull();
   });
 
   it("is not reported after a peer's snapshot", async () => {
@@ -325,7 +325,7 @@ describe('a history below a day', () => {
     await own.run(20);
     await install(peer.storage, own.storage, 50_000);
     await own.idle();
-    expect([own.storage.historyShortfall, own.shortfalls]).toEqual([null, []]);
+    expect([own.storage.undoShortfall, own.shortfalls]).toEqual([null, []]);
   });
 });
 
@@ -344,8 +344,8 @@ describe.each([
     const startMs = ((reached as number) / 2) * HOUR_MS;
     for (const { path } of segments.slice(from, 8)) await disk.remove(path);
     await idle();
-    expect([storage.historyStartMs, storage.historyShortfall]).toEqual([startMs, null]);
+    expect([storage.undoStartMs, storage.undoShortfall]).toEqual([startMs, null]);
     await storage.close();
-    expect((await start(disk, null, extra)).storage.historyStartMs).toBe(startMs);
+    expect((await start(disk, null, extra)).storage.undoStartMs).toBe(startMs);
   });
 });

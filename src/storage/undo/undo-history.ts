@@ -3,16 +3,16 @@ import { indexAfter, type Segment } from '../log/segment-file.ts';
 import type { StorageParts } from '../parts.ts';
 import type { Snapshots } from '../snapshots/snapshots.ts';
 import { retainCountOf, SNAPSHOTS_KEPT_MIN } from '../space/purge.ts';
-import { bytesOf, type HistoryRoom, type Sizes } from '../space/space-budget.ts';
+import { bytesOf, type Sizes, type UndoHistoryRoom } from '../space/space-budget.ts';
 import type { SnapshotInfo } from '../types.ts';
-import { type HistoryPoint, planHistory } from './undo-plan.ts';
-import type { HistoryExtent } from './undo-shortfall-monitor.ts';
+import { planUndoHistory, type UndoHistoryPoint } from './undo-plan.ts';
+import type { UndoHistoryExtent } from './undo-shortfall-monitor.ts';
 
 /** Enough for the entries that open an ensemble, which have no time. */
 const FIRST_ENTRIES_BYTES = 4_096;
 
 /** The slot of the oldest snapshot that is not history; 0 if there can be no history. */
-export function historyEndSlot(
+export function undoEndSlot(
   { options, reclaimer }: StorageParts,
   snapshots: readonly SnapshotInfo[],
 ): number {
@@ -64,7 +64,7 @@ export class UndoHistory {
   /** From now on, only that many of the newest snapshots are retained. */
   retain(count: number): void {
     this.countMax = count;
-    this.endSlot = historyEndSlot(this.parts, this.snapshots.list().slice(-this.retainedCount));
+    this.endSlot = undoEndSlot(this.parts, this.snapshots.list().slice(-this.retainedCount));
   }
 
   /** The snapshots that a server without history would have removed, oldest first. */
@@ -105,7 +105,7 @@ export class UndoHistory {
     return oldest === undefined ? null : this.timeOf(oldest);
   }
 
-  get extent(): HistoryExtent | null {
+  get extent(): UndoHistoryExtent | null {
     const bases = this.basesFrom(this.gapSlot);
     const { startMs } = this;
     if (startMs === null) return null;
@@ -162,14 +162,14 @@ export class UndoHistory {
   }
 
   /** The slots of the old snapshots to keep, and 0 if the log is to stay whole. */
-  plan(room: HistoryRoom): number[] {
+  plan(room: UndoHistoryRoom): number[] {
     const { options } = this.parts;
     const all = this.snapshots.list();
     if (options.history === undefined || all.length < SNAPSHOTS_KEPT_MIN) return [];
     const { oldSnapshots } = this;
     const old = this.basesFrom(0).filter((info) => info === null || oldSnapshots.includes(info));
     const [afterGap] = this.gapSlot > 0 ? this.basesFrom(this.gapSlot) : [];
-    return planHistory({
+    return planUndoHistory({
       points: old.map((info) => ({ ...this.pointOf(info), followsGap: info === afterGap })),
       retained: this.pointOf(all.slice(-this.retainedCount)[0] as SnapshotInfo),
       neededLogBytes: bytesOf(this.log.segments) - bytesOf(this.oldSegments),
@@ -180,7 +180,7 @@ export class UndoHistory {
   }
 
   /** Whether a purge for this room would remove nothing. */
-  isSettled(room: HistoryRoom): boolean {
+  isSettled(room: UndoHistoryRoom): boolean {
     const slots = this.plan(room);
     const [first] = slots;
     if (first === undefined || indexAfter(this.log.segments, first) > 0) return false;
@@ -209,7 +209,7 @@ export class UndoHistory {
     return timeMs === 0 ? (this.firstEntryMs ?? this.openedMs) : timeMs;
   }
 
-  private pointOf(info: SnapshotInfo | null): HistoryPoint {
+  private pointOf(info: SnapshotInfo | null): UndoHistoryPoint {
     const slot = info?.slot ?? 0;
     return {
       slot,

@@ -3,7 +3,7 @@ import fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { fuzzCount } from '../../base/testing/runs.test-helper.ts';
 import { undoBytesForDay } from '../space/space-budget.ts';
-import { type HistoryPoint, planHistory } from './undo-plan.ts';
+import { planUndoHistory, type UndoHistoryPoint } from './undo-plan.ts';
 
 const MIB = 2 ** 20;
 const HOUR_MS = 3_600_000;
@@ -35,7 +35,7 @@ const loads = fc.record({
   ),
 });
 type Load = typeof loads extends fc.Arbitrary<infer T> ? T : never;
-type Snapshot = Omit<HistoryPoint, 'logBytes'> & { readonly timeMs: number };
+type Snapshot = Omit<UndoHistoryPoint, 'logBytes'> & { readonly timeMs: number };
 
 /** Plans after each snapshot and each hour. A slot is the number of bytes written before it. */
 function extremesOf({ dayBytes, treeBytes, phases }: Load, roomBytes: number, keepHours = 24) {
@@ -52,7 +52,7 @@ function extremesOf({ dayBytes, treeBytes, phases }: Load, roomBytes: number, ke
     const room = { snapshots: total, log: total, total };
     const neededLogBytes = retained.logBytes;
     const sinceMs = nowMs - keepMs;
-    const kept = planHistory({ points, retained, neededLogBytes, sinceMs, keepMs, room });
+    const kept = planUndoHistory({ points, retained, neededLogBytes, sinceMs, keepMs, room });
     snapshots = [...points.filter((one) => kept.includes(one)), ...snapshots.slice(-RETAINED)];
     const { logBytes, timeMs, slot } = kept[0] ?? retained;
     const bytes = kept.reduce((sum, one) => sum + one.snapshotBytes, logBytes - neededLogBytes);

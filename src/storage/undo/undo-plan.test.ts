@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { undoRoomFor, volumeBytesFor } from '../space/space-budget.ts';
-import { type HistoryFacts, type HistoryPoint, planHistory } from './undo-plan.ts';
+import { planUndoHistory, type UndoHistoryFacts, type UndoHistoryPoint } from './undo-plan.ts';
 
 const MIB = 2 ** 20;
 const GIB = 2 ** 30;
@@ -21,13 +21,13 @@ function week({ snapshotsPerHour, snapshotBytes, roomBytes, skewMs = 0 }: Load) 
   const seen = { hoursMin: Number.POSITIVE_INFINITY, hoursMax: 0, bytesMax: 0, snapshotsMax: 0 };
   let slots: number[] = [];
   for (let now = 1; timeOf(now) < 168 * HOUR_MS; now++) {
-    const pointOf = (slot: number): HistoryPoint => ({
+    const pointOf = (slot: number): UndoHistoryPoint => ({
       slot,
       timeMs: timeOf(slot),
       snapshotBytes,
       logBytes: (now - slot) * INTERVAL_BYTES,
     });
-    slots = planHistory({
+    slots = planUndoHistory({
       points: [...slots, now - 1].map(pointOf),
       retained: pointOf(now),
       neededLogBytes: 0,
@@ -77,9 +77,9 @@ it('nothing after an unknown or later time expires', () => {
   const slotsWith = (times: (number | null)[]): number[] => {
     const [retained, ...points] = times
       .map((timeMs, slot) => ({ slot, timeMs, snapshotBytes: 1, logBytes: 1_000 - 100 * slot }))
-      .reverse() as [HistoryPoint, ...HistoryPoint[]];
+      .reverse() as [UndoHistoryPoint, ...UndoHistoryPoint[]];
     const room = { snapshots: GIB, log: GIB, total: GIB };
-    const facts: HistoryFacts = {
+    const facts: UndoHistoryFacts = {
       points: points.reverse(),
       retained,
       neededLogBytes: 0,
@@ -87,7 +87,7 @@ it('nothing after an unknown or later time expires', () => {
       keepMs: 1,
       room,
     };
-    return planHistory(facts).map(({ slot }) => slot);
+    return planUndoHistory(facts).map(({ slot }) => slot);
   };
   expect(slotsWith([10, 20, 50, 60])).toEqual([2]);
   expect(slotsWith([10, 20, 30, 50])).toEqual([]);

@@ -17,7 +17,7 @@ const TOO_SHORT =
   'the history for undo is shorter than a day; check quoll.undoBytes and the size of the volume';
 
 /** Why the history is shorter than a day, and what a day needs. It is part of `hlth`. */
-export interface HistoryShortfall {
+export interface UndoHistoryShortfall {
   readonly cause: 'default-size' | 'disk-space';
   /** All sizes are rounded up to GiB. */
   readonly undoBytes: number;
@@ -28,7 +28,7 @@ export interface HistoryShortfall {
 }
 
 /** The oldest state that can be restored, and the files from there to the present. */
-export interface HistoryExtent {
+export interface UndoHistoryExtent {
   readonly startMs: number;
   readonly logBytes: number;
   /** Of the largest snapshot. */
@@ -42,8 +42,8 @@ interface Space {
 
 interface Cut {
   /** A `refused` write may have hit a quota, which does not show in the free space. */
-  limit: HistoryShortfall['cause'] | 'refused';
-  readonly before: HistoryExtent;
+  limit: UndoHistoryShortfall['cause'] | 'refused';
+  readonly before: UndoHistoryExtent;
   readonly bytesAppended: number;
 }
 
@@ -51,8 +51,8 @@ interface Cut {
  * Reports a history that was cut below a day, until it has a day again or the cause is gone. The
  * files do not tell such a history from a young one, so after a restart it awaits the next cut.
  */
-export class HistoryShortfallMonitor {
-  current: HistoryShortfall | null = null;
+export class UndoShortfallMonitor {
+  current: UndoHistoryShortfall | null = null;
   private readonly options: StorageOptions;
   private readonly log: LogWriter;
   private readonly bytesMax: number | null;
@@ -66,7 +66,7 @@ export class HistoryShortfallMonitor {
   }
 
   /** The oldest part of the history has been removed. Call `update` next. */
-  noteCut(before: HistoryExtent, space: Space, isOutOfSpace: boolean): void {
+  noteCut(before: UndoHistoryExtent, space: Space, isOutOfSpace: boolean): void {
     const cut: Cut = { limit: 'default-size', before, bytesAppended: this.log.bytesAppended };
     if (isOutOfSpace) cut.limit = 'refused';
     else if (this.limitsOf(cut, space).isDiskShort) cut.limit = 'disk-space';
@@ -117,7 +117,7 @@ export class HistoryShortfallMonitor {
     return { log, snapshots: isShared ? log : undoSnapshotsBytes(before.snapshotBytes) };
   }
 
-  private shortfallOf(cut: Cut, { usage, volumes }: Space): HistoryShortfall {
+  private shortfallOf(cut: Cut, { usage, volumes }: Space): UndoHistoryShortfall {
     const needed = this.neededBytes(cut, usage);
     const volumeOf = (kind: keyof Sizes): number =>
       wholeGib(

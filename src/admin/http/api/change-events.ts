@@ -1,6 +1,6 @@
 import type { Reader } from '../../../base/reader.ts';
 import { Writer } from '../../../base/writer.ts';
-import type { Subscriptions } from '../../../history/subscriptions.ts';
+import type { Subscriptions } from '../../../changes/subscriptions.ts';
 import { readPage, type WireChange } from '../../../protocol/change-pages.ts';
 import {
   describePositionError,

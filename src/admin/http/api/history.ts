@@ -1,5 +1,5 @@
 import * as z from 'zod';
-import { type RecentChange, recentChanges } from '../../../history/recent.ts';
+import { type RecentChange, recentChanges } from '../../../changes/recent.ts';
 import { zxidHex } from '../../four-letter/format.ts';
 import type { NodeHistory, PastChange } from '../api-types.ts';
 import { AuthorizedTreeView } from '../tree-view.ts';

@@ -1,11 +1,11 @@
 import { UNDO_BYTES_SETTING_MAX } from '../../base/undo-limit.ts';
-import type { HistoryShortfall } from '../../storage/undo/undo-shortfall-monitor.ts';
+import type { UndoHistoryShortfall } from '../../storage/undo/undo-shortfall-monitor.ts';
 import { finding, type HealthFinding } from './finding.ts';
 
 const GIB = 1_073_741_824;
 
 /** The note about a server whose history for `quoll undo` has been cut below a day. */
-export function shortHistoryFinding(name: string, shortfall: HistoryShortfall): HealthFinding {
+export function shortHistoryFinding(name: string, shortfall: UndoHistoryShortfall): HealthFinding {
   const { cause, undoBytes, volumeBytes, snapshotVolumeBytes } = shortfall;
   const isDefault = cause === 'default-size';
   const why = isDefault ? 'the default size is too small' : 'its disk is too full';

@@ -11,7 +11,7 @@ import type { Anchor } from '../base/anchor.ts';
 import { sameBytes } from '../base/bytes.ts';
 import { Reader } from '../base/reader.ts';
 import { Writer } from '../base/writer.ts';
-import type { ChangeBuffer } from '../history/change-buffer.ts';
+import type { ChangeBuffer } from '../changes/change-buffer.ts';
 import type { Checksums } from '../io/checksums.ts';
 import { type Disk, DiskError, isDiskError } from '../io/disk.ts';
 import type { Logger } from '../io/logger.ts';
@@ -21,7 +21,7 @@ const VERSION = 1;
 const CRC_BYTES = 4;
 const HEADER_BYTES_MIN = 32;
 
-export interface HistoryPlace {
+export interface ChangeFilePlace {
   readonly disk: Disk;
   readonly checksums: Checksums;
   readonly logger: Logger;
@@ -29,7 +29,7 @@ export interface HistoryPlace {
   readonly clusterId: Uint8Array;
 }
 
-export interface SavedHistory {
+export interface SavedChanges {
   /** The last slot that it covers. */
   readonly slot: number;
   /** Call it when the state is at `slot`. It loads nothing if the file is from another log. */
@@ -40,8 +40,8 @@ export interface SavedHistory {
  * Saves the newest records that fit in `bytesMax`. The state must stay at `applied` meanwhile.
  * There is no fsync, since the file has a checksum.
  */
-export async function saveHistory(
-  place: HistoryPlace,
+export async function saveChangeFile(
+  place: ChangeFilePlace,
   history: ChangeBuffer,
   applied: Anchor,
   bytesMax: number,
@@ -73,12 +73,12 @@ export async function saveHistory(
 }
 
 /** Frees the file's space. A start reads it only if no snapshot is newer. */
-export function discardHistory(place: Pick<HistoryPlace, 'disk' | 'dataDir'>): Promise<void> {
+export function discardChangeFile(place: Pick<ChangeFilePlace, 'disk' | 'dataDir'>): Promise<void> {
   return removeIfThere(place.disk, pathOf(place));
 }
 
 /** Null if there is no file that could be used. */
-export async function readHistory(place: HistoryPlace): Promise<SavedHistory | null> {
+export async function readChangeFile(place: ChangeFilePlace): Promise<SavedChanges | null> {
   const ignore = (reason: string): null => {
     place.logger.info({ reason }, 'ignoring the saved change buffer');
     return null;
@@ -112,7 +112,7 @@ export async function readHistory(place: HistoryPlace): Promise<SavedHistory | n
 
 /** A rescue keeps the slot and its hash, but changes the cluster id and the zxid. */
 function identityOf(
-  { clusterId }: HistoryPlace,
+  { clusterId }: ChangeFilePlace,
   history: ChangeBuffer,
   { hash }: Anchor,
 ): Uint8Array {
@@ -123,6 +123,6 @@ function identityOf(
   return writer.written();
 }
 
-function pathOf({ dataDir }: Pick<HistoryPlace, 'dataDir'>): string {
+function pathOf({ dataDir }: Pick<ChangeFilePlace, 'dataDir'>): string {
   return `${pathsOf(dataDir).own}/change-history`;
 }

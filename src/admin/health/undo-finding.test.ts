@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { shortHistoryFinding } from './history-finding.ts';
+import { shortHistoryFinding } from './undo-finding.ts';
 
 const GIB = 2 ** 30;
 
