@@ -9,7 +9,7 @@ import { bundle, withEdits } from './bundle-sim.mjs';
 
 const FUNCTION = /^(FunctionDeclaration|FunctionExpression|ArrowFunctionExpression)$/;
 
-/** Returns the `Load` of src/sim/bugs/hunt.ts. `sets` are the lists of edits that it will get. */
+/** Returns the `Load` of src/sim/bugs/planted-bug-search.ts. `sets` are the lists of edits that it will get. */
 export function loaderOf(sets) {
   const keys = [...new Set(sets.map((edits) => JSON.stringify(edits)))];
   const sources = new Map();

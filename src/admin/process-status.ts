@@ -28,7 +28,7 @@ import { ensembleStatus } from './ensemble-status.ts';
 import { type GossipSource, gossipStatus } from './gossip-status.ts';
 import type { EnsemblePoll } from './health/facts.ts';
 import { clientPortUsage, type LimitUsage, LimitUsageMonitor, tlsUsage } from './limit-usage.ts';
-import { LatencyHistograms } from './metrics/latencies.ts';
+import { LatencyHistograms } from './metrics/latency-histograms.ts';
 import type { OperatorActions } from './operator-actions.ts';
 import { type ReplicaFacts, replicaFacts } from './replica-facts.ts';
 import type { StopVerdict } from './safe-to-stop.ts';

@@ -1,5 +1,5 @@
 import type { Gssapi, GssContext, KerberosLogin } from '../io/gssapi.ts';
-import type { AsyncSaslExchange, AsyncSaslMechanism } from './async-sasl.ts';
+import type { AsyncSaslExchange, AsyncSaslMechanism } from './async-login.ts';
 import { checkOptions, Option, type Rules } from './options.ts';
 
 export interface KerberosOptions {

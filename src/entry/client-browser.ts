@@ -2,7 +2,7 @@
  * The client without a transport: what `quoll` exports outside Node.js. The caller supplies one.
  */
 
-export type { AsyncSaslExchange, AsyncSaslMechanism } from '../client/async-sasl.ts';
+export type { AsyncSaslExchange, AsyncSaslMechanism } from '../client/async-login.ts';
 export type { ByteStream, Sendable } from '../client/byte-stream.ts';
 export { ChangeStream } from '../client/changes/stream.ts';
 export type { ChangeBatch, ChangesOptions, ZnodeChange } from '../client/changes/types.ts';
@@ -10,10 +10,11 @@ export type { ServerChoice } from '../client/choice.ts';
 export { Client } from '../client/client.ts';
 export { parseConnectString } from '../client/connect-string.ts';
 export { ConnectionError, type ConnectionErrorKind } from '../client/connection-error.ts';
-export type { SaslExchange, SaslMechanism } from '../client/core/authentication.ts';
+export type { SaslExchange, SaslMechanism } from '../client/core/credentials.ts';
 export type { SessionState } from '../client/core/deliveries.ts';
 export type { WatchEvent, WatchEventType } from '../client/core/watch-table.ts';
 export { type As, type Codec, type Decoded, type Encodable, json } from '../client/data.ts';
+export { type DigestMd5Options, digestMd5 } from '../client/digest-md5.ts';
 export {
   AuthFailedError,
   BadArgumentsError,
@@ -69,7 +70,6 @@ export type {
 } from '../client/operations.ts';
 export type { Quota, QuotaLimits } from '../client/quota.ts';
 export type { CreatedNode, NodeAcl, NodeChildren, NodeData } from '../client/reply.ts';
-export { type DigestMd5Options, digestMd5 } from '../client/sasl.ts';
 export type { FollowOptions } from '../client/server-list-updater.ts';
 export type { CallOptions } from '../client/session-driver.ts';
 export type { StateChange } from '../client/state-change.ts';

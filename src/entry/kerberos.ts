@@ -1,5 +1,5 @@
 /** Its own entry point, so that a bundle of the client does not need the native package koffi. */
-import type { AsyncSaslMechanism } from '../client/async-sasl.ts';
+import type { AsyncSaslMechanism } from '../client/async-login.ts';
 import { type KerberosOptions, kerberosWith } from '../client/kerberos.ts';
 import { NodeGssapi } from '../io/node/crypto/gssapi.ts';
 

@@ -4,7 +4,7 @@ import {
   GOSSIP_SEEDS_MAX,
 } from '../base/limits.ts';
 import { factBytes } from './codec-facts.ts';
-import type { GossipState } from './core.ts';
+import type { GossipState } from './gossip-state.ts';
 import type { Fact, MemberId } from './member.ts';
 import type { ExchangeMessage } from './messages.ts';
 

@@ -1,5 +1,5 @@
 import { GOSSIP_CHUNK_BYTES, GOSSIP_FLOW_BYTES } from '../base/limits.ts';
-import type { GossipState } from './core.ts';
+import type { GossipState } from './gossip-state.ts';
 import type { LogTail } from './log-tail.ts';
 import type { MemberId } from './member.ts';
 import type { Have, Push, Want } from './messages.ts';

@@ -1,5 +1,5 @@
 import { GOSSIP_RELAYS_MAX } from '../base/limits.ts';
-import type { GossipState } from './core.ts';
+import type { GossipState } from './gossip-state.ts';
 import type { GossipMember, MemberId } from './member.ts';
 import type { MembershipUpdater } from './membership.ts';
 import type { Ack, Ping, PingNack, PingRequest } from './messages.ts';

@@ -1,8 +1,8 @@
 import type { Anchor } from '../base/anchor.ts';
 import { AntiEntropy } from './anti-entropy.ts';
-import { type GossipCounters, GossipState } from './core.ts';
 import type { BroadcastEntry } from './entry.ts';
 import { FailureDetector } from './failure-detector.ts';
+import { type GossipCounters, GossipState } from './gossip-state.ts';
 import type { GossipMember, MemberId, Meta } from './member.ts';
 import { MembershipUpdater } from './membership.ts';
 import type { CarrierMessage, GossipMessage } from './messages.ts';

@@ -1,4 +1,4 @@
-import type { GossipState } from './core.ts';
+import type { GossipState } from './gossip-state.ts';
 import {
   type Fact,
   type GossipMember,

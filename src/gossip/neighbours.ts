@@ -1,4 +1,4 @@
-import type { GossipState } from './core.ts';
+import type { GossipState } from './gossip-state.ts';
 import { type GossipMember, isRoot, type MemberId } from './member.ts';
 import type { LinkRequest } from './messages.ts';
 

@@ -1,4 +1,4 @@
-import type { GossipState } from './core.ts';
+import type { GossipState } from './gossip-state.ts';
 import type { LogTail } from './log-tail.ts';
 import { isRoot, type MemberId } from './member.ts';
 import type { Neighbour, Neighbours } from './neighbours.ts';

@@ -1,8 +1,8 @@
 import type { Anchor } from '../base/anchor.ts';
 import { assert } from '../base/assert.ts';
 import { BroadcastSender } from './broadcast-sender.ts';
-import type { GossipState } from './core.ts';
 import type { BroadcastEntry } from './entry.ts';
+import type { GossipState } from './gossip-state.ts';
 import { LogTail } from './log-tail.ts';
 import type { GossipMember, MemberId } from './member.ts';
 import type { Have, LinkRequest, LogMessage, Push } from './messages.ts';

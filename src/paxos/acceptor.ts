@@ -2,7 +2,6 @@ import type { Anchor } from '../base/anchor.ts';
 import { assert } from '../base/assert.ts';
 import { type Ballot, compareBallots, NO_BALLOT, sameBallot } from './ballot.ts';
 import { segmentsOf } from './configuration.ts';
-import type { PaxosState } from './core.ts';
 import type { Entry } from './entry.ts';
 import type {
   Accept,
@@ -15,6 +14,7 @@ import type {
   Prepare,
   PreVote,
 } from './messages.ts';
+import type { PaxosState } from './paxos-state.ts';
 
 /** The probe of a reply that shows only that this replica is alive, and of a request for one. */
 export const NO_PROBE = 0;

@@ -1,9 +1,9 @@
 import { assert } from '../base/assert.ts';
 import type { Acceptor } from './acceptor.ts';
 import { type Ballot, compareBallots, NO_BALLOT, sameBallot } from './ballot.ts';
-import type { PaxosState } from './core.ts';
 import type { Entry } from './entry.ts';
 import type { Nack, PreVote, PreVoteReply, Promise1b } from './messages.ts';
+import type { PaxosState } from './paxos-state.ts';
 import { isCheck, needsCheck, PromiseRevalidation } from './promise-revalidation.ts';
 
 /** For this many election timeouts, a leader that has failed leaves the election to the others. */

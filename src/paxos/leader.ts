@@ -4,10 +4,10 @@ import { SLOTS_RETAINED_MAX } from '../base/limits.ts';
 import { NO_PROBE } from './acceptor.ts';
 import { type Ballot, sameBallot } from './ballot.ts';
 import { peersOf } from './configuration.ts';
-import type { PaxosState } from './core.ts';
 import type { ElectionResult } from './election.ts';
 import { chainEntry, type Entry, EntryKind } from './entry.ts';
 import type { Accepted, HeartbeatReply } from './messages.ts';
+import type { PaxosState } from './paxos-state.ts';
 import { FollowerProgress } from './progress.ts';
 import { unwrittenShare } from './unwritten.ts';
 

@@ -3,17 +3,17 @@ import { unreachable } from '../base/assert.ts';
 import { Acceptor, NO_PROBE } from './acceptor.ts';
 import { type Ballot, compareBallots, sameBallot } from './ballot.ts';
 import type { Configuration } from './configuration.ts';
-import { type PaxosOptions, PaxosState } from './core.ts';
 import { Election, type ElectionResult } from './election.ts';
 import { chainEntries, type Unchained } from './entry.ts';
 import { Leader } from './leader.ts';
 import type { Envelope, FromLeader, Message, Nack } from './messages.ts';
 import { emptyOutput, NO_OUTPUT, type PaxosOutput } from './output.ts';
+import { type PaxosOptions, PaxosState } from './paxos-state.ts';
 import { PaxosStatus, type SharedFields } from './status.ts';
 import { UndecidedEntryCheck } from './undecided-entry-check.ts';
 import type { Watermark } from './watermark.ts';
 
-export type { PaxosOptions } from './core.ts';
+export type { PaxosOptions } from './paxos-state.ts';
 
 /**
  * Multi-Paxos for one replica. It takes events (`receive`, `tick`, `written`, `propose`…) and

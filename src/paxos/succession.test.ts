@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { PaxosState } from './core.ts';
+import { PaxosState } from './paxos-state.ts';
 import { FollowerProgress } from './progress.ts';
 import { optionsOf } from './solo.test-helper.ts';
 import { successorsAmong } from './succession.ts';

@@ -1,5 +1,5 @@
 import { isVoterIn } from './configuration.ts';
-import type { PaxosState } from './core.ts';
+import type { PaxosState } from './paxos-state.ts';
 import type { FollowerProgress } from './progress.ts';
 
 /** A voter that could take over from the leader. */

@@ -1,6 +1,6 @@
 import { sameBytes } from '../base/bytes.ts';
-import type { PaxosState } from './core.ts';
 import { chainEntry } from './entry.ts';
+import type { PaxosState } from './paxos-state.ts';
 
 /** About a millisecond of SHA-256. A longer entry is checked whole. */
 const BYTES_PER_TICK = 262_144;

@@ -54,7 +54,7 @@ const INDIRECT = [
   'cluster/transport/key-file.ts: this.purpose.plain',
   // The server restarts itself, and another message explains why.
   'runtime/server-process.ts: RESTARTING',
-  'runtime/startup/act.ts: RESTARTING',
+  'runtime/startup/role-start.ts: RESTARTING',
 ];
 
 const CHART = new URL('../../deploy/helm/quoll/', import.meta.url);

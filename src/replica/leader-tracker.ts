@@ -3,7 +3,7 @@ import { schedulerOf } from '../io/scheduler.ts';
 import { type Ballot, sameBallot } from '../paxos/ballot.ts';
 import type { Paxos } from '../paxos/paxos.ts';
 import type { DigestCheck } from './digests/digest-check.ts';
-import type { LeaderDuties } from './leadership.ts';
+import type { LeaderDuties } from './leader-duties.ts';
 import type { Forwarder } from './pipeline/forwarder.ts';
 import type { Outbox } from './pipeline/outbox.ts';
 import type { ProposalQueue } from './pipeline/proposal-queue.ts';

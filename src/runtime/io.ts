@@ -22,7 +22,7 @@ import type { TransportSecurity } from '../io/transport-security.ts';
 import type { Paxos } from '../paxos/paxos.ts';
 import type { NamedServer } from '../protocol/ensemble-text.ts';
 import type { ReplicaHooks } from '../replica/hooks.ts';
-import type { WatchTuning } from '../replica/watches/watches.ts';
+import type { WatchTuning } from '../replica/watches/watch-manager.ts';
 import type { SaslService } from '../security/sasl/service.ts';
 import type { AuditLog } from '../server/audit/audit-log.ts';
 import type { State } from '../state/state.ts';

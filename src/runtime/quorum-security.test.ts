@@ -18,7 +18,7 @@ import { pathBody, setBody } from '../server/server.test-helper.ts';
 import { ensembleOf, type TestEnsemble } from '../test-kit/ensemble.test-helper.ts';
 import { freePorts, type TestRun } from '../test-kit/running-server.test-helper.ts';
 import { until } from '../test-kit/waiting.test-helper.ts';
-import { RoleStart } from './startup/act.ts';
+import { RoleStart } from './startup/role-start.ts';
 
 const JAAS = `QuorumServer { a.DigestLoginModule required user_peer="secret"; };
 Learner { a.DigestLoginModule required username="peer" password="secret"; };`;

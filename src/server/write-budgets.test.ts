@@ -2,7 +2,7 @@ import { afterEach, expect, it, vi } from 'vitest';
 import { writeBuffers } from '../base/buffer-pool.ts';
 import { OUTSTANDING_BYTES_MAX } from '../base/limits.ts';
 import { Writer } from '../base/writer.ts';
-import { FULL_BATCH_BYTES } from '../replica/pipeline/batches.ts';
+import { FULL_BATCH_BYTES } from '../replica/pipeline/batch-builder.ts';
 import { create, serverAfter, set, times } from './output/large-replies.test-helper.ts';
 
 const WRITE = set('/a', 'x'.repeat(100_000));

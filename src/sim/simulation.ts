@@ -14,7 +14,7 @@ import { FeatureLevelError, LEVEL_SUPPORTED } from '../state/ensemble.ts';
 import { StorageError } from '../storage/errors.ts';
 import { isAccident, OperatorAccidents } from './accidents/accidents.ts';
 import { ageDisks, agedSetup } from './aging.ts';
-import { SimArchive } from './archive/swarm.ts';
+import { SimArchive } from './archive/sim-archive.ts';
 import { SMALL_TUNING } from './archive/tuning.ts';
 import { check } from './check.ts';
 import {

@@ -9,8 +9,8 @@ import { Perm } from '../protocol/constants.ts';
 import { type AclList, entryText, isOpenFor } from './acl.ts';
 import { hasCode, SubtreeError, unless } from './errors.ts';
 import { eachPaced } from './pace.ts';
+import { PhaseRunner, type StepOptions } from './phase-runner.ts';
 import { rulesOf } from './policy.ts';
-import { PhaseRunner, type StepOptions } from './steps.ts';
 import type { LiveZnode, PlannedChange, TreeClient } from './tree.ts';
 
 const FAR_VERSION = 2 ** 30;

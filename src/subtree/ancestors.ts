@@ -4,8 +4,8 @@ import { parentPath } from '../base/path.ts';
 import type { GuardInfo } from '../protocol/exact.ts';
 import type { WriteTarget } from './changes.ts';
 import { unless } from './errors.ts';
+import { PhaseRunner } from './phase-runner.ts';
 import { findZnode } from './read.ts';
-import { PhaseRunner } from './steps.ts';
 import { hasTemporaryEntry } from './temporary-acl.ts';
 import type { LiveZnode, TreeClient, Znode } from './tree.ts';
 

@@ -11,11 +11,11 @@ import { needsSetAcl, type WriteTarget } from './changes.ts';
 import type { Rereads } from './delays.ts';
 import { SubtreeError, uncheckedAclError } from './errors.ts';
 import { eachPaced, mapPaced } from './pace.ts';
+import type { StepOptions } from './phase-runner.ts';
 import type { WritePlan } from './plan.ts';
 import { rulesOf } from './policy.ts';
 import { checkPermitted, type Deleting, judgeLoad } from './policy-keys.ts';
 import { type Round, roundsOf } from './rounds.ts';
-import type { StepOptions } from './steps.ts';
 import { closedParents, hasTemporaryEntry } from './temporary-acl.ts';
 import type { LiveZnode, PlannedChange, SubtreeLocation, TreeClient } from './tree.ts';
 import {

@@ -7,7 +7,7 @@
 import { childPath } from '../base/path.ts';
 import { OPEN_ACL } from '../protocol/acl.ts';
 import { unless } from './errors.ts';
-import { PhaseRunner, type StepOptions } from './steps.ts';
+import { PhaseRunner, type StepOptions } from './phase-runner.ts';
 import { type PlannedChange, requestBytes, type TreeClient } from './tree.ts';
 
 /** For all counters of one write together. */

@@ -6,9 +6,9 @@ import { hasCode, isInDoubt, SubtreeError, unless } from './errors.ts';
 import { guardedError, guardsOf, overlapping } from './guard.ts';
 import { byPath, deepestFirst, eachPaced, mapPaced } from './pace.ts';
 import { checkWritable } from './paths.ts';
+import { PhaseRunner, type StepOptions } from './phase-runner.ts';
 import { checkDeletable } from './policy.ts';
 import { type Listed, type ListOptions, listSubtree } from './read.ts';
-import { PhaseRunner, type StepOptions } from './steps.ts';
 import { type PlannedChange, requestBytes, type TreeClient } from './tree.ts';
 
 export interface DeleteOptions extends ListOptions {

@@ -4,7 +4,7 @@ import { isWithin } from '../base/path.ts';
 import { type ExactAnnouncement, GuardAction, type GuardInfo } from '../protocol/exact.ts';
 import { SubtreeError, unless } from './errors.ts';
 import { checkPath, rebase } from './paths.ts';
-import { PhaseRunner } from './steps.ts';
+import { PhaseRunner } from './phase-runner.ts';
 import { isRecreation, type PlannedChange, type TreeClient } from './tree.ts';
 
 export const UNDO_LABEL = 'undo';

@@ -14,8 +14,8 @@ import { isRedacted } from './digest.ts';
 import { ConcurrentWriteError, hasCode, isInDoubt, SubtreeError, unless } from './errors.ts';
 import { byPath, eachPaced, mapPaced, sortByPath } from './pace.ts';
 import { isReserved, rebase } from './paths.ts';
+import { PhaseRunner } from './phase-runner.ts';
 import { findZnode, isLeftOut, isSameData, type ReadOptions, readSubtree } from './read.ts';
-import { PhaseRunner } from './steps.ts';
 import type { LiveZnode, PlannedChange, Stamps, SubtreeLocation, Znode } from './tree.ts';
 import { aclVersionSteps, needsWrap, wrappingWrites } from './version-wrap.ts';
 

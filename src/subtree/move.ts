@@ -15,12 +15,12 @@ import { isMarker, isStaying, MoveMarkers, unmarkedError } from './move-markers.
 import { checkSeparatePaths, checkSeparateZnodes } from './overlap.ts';
 import { byPath, deepestFirst, mapPaced } from './pace.ts';
 import { checkWritable, rebase, somePaths } from './paths.ts';
+import { PhaseRunner, type StepOptions, windowsOf } from './phase-runner.ts';
 import { planWrite, type WritePlan } from './plan.ts';
 import { refuseEntries } from './policy.ts';
 import { QuotaTransfer } from './quotas.ts';
 import { findZnode, type ReadOptions, readSubtree } from './read.ts';
 import { inWindows, type Round } from './rounds.ts';
-import { PhaseRunner, type StepOptions, windowsOf } from './steps.ts';
 import type { LiveZnode, PlannedChange, SubtreeLocation, TreeClient } from './tree.ts';
 import {
   type ApplyOptions,

@@ -10,8 +10,8 @@ import { hasCode, SubtreeError, unless } from './errors.ts';
 import { guardedError, guardsOf, UNDO_LABEL } from './guard.ts';
 import { eachPaced, mapPaced } from './pace.ts';
 import { checkPath, checkWritable, rebase, somePaths } from './paths.ts';
+import { PhaseRunner, type StepOptions } from './phase-runner.ts';
 import { findZnode, isSameData, type Subtree } from './read.ts';
-import { PhaseRunner, type StepOptions } from './steps.ts';
 import { hasTemporaryEntry } from './temporary-acl.ts';
 import {
   isRecreation,

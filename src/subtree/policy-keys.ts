@@ -2,8 +2,8 @@
 import type { PathEntry, TenantEntry, TenantRates } from '../protocol/policy.ts';
 import { checkAccess, type PlannedAccess } from './access.ts';
 import { judgeReadRate, judgeSlowFrom, judgeWriteRate, type PlannedTraffic } from './delays.ts';
+import type { StepOptions } from './phase-runner.ts';
 import { checkAllDeletable } from './policy.ts';
-import type { StepOptions } from './steps.ts';
 import type { LiveZnode, TreeClient } from './tree.ts';
 import { type Forecast, judgeUsage, type Limit, type LimitFinding } from './usage.ts';
 

@@ -5,7 +5,7 @@ import { RULES_PATH, type SubtreeRules } from '../protocol/policy.ts';
 import { SubtreeError, unless } from './errors.ts';
 import { mapPaced } from './pace.ts';
 import { rebase, somePaths } from './paths.ts';
-import { PhaseRunner, type StepOptions } from './steps.ts';
+import { PhaseRunner, type StepOptions } from './phase-runner.ts';
 import type { TreeClient } from './tree.ts';
 
 /** Null on ZooKeeper, without a policy, and for a path that the caller may not see. */

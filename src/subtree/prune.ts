@@ -6,8 +6,8 @@ import { batchesOf } from './batches.ts';
 import { checkDeletions } from './delete.ts';
 import { hasCode, unless } from './errors.ts';
 import { eachPaced } from './pace.ts';
+import { PhaseRunner, type StepOptions } from './phase-runner.ts';
 import { checkAllDeletable } from './policy.ts';
-import { PhaseRunner, type StepOptions } from './steps.ts';
 import type { PlannedChange, TreeClient } from './tree.ts';
 
 export type Leaf = Extract<PlannedChange, { kind: 'prune' }>;

@@ -5,8 +5,8 @@ import { OPEN_ACL } from '../protocol/acl.ts';
 import type { SubtreeLimit } from '../protocol/policy.ts';
 import { hasCode, SubtreeError, unless } from './errors.ts';
 import { rebase } from './paths.ts';
+import { PhaseRunner, type StepOptions } from './phase-runner.ts';
 import { findZnode, readSubtree } from './read.ts';
-import { PhaseRunner, type StepOptions } from './steps.ts';
 import type { LiveZnode, PlannedChange, SubtreeLocation, TreeClient } from './tree.ts';
 
 const QUOTAS = '/zookeeper/quota';

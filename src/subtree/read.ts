@@ -8,7 +8,7 @@ import { hasCode, RAISE_HEAP, requestError, SubtreeError, unless } from './error
 import { guardedError, guardsOf, overlapping } from './guard.ts';
 import { eachPaced, mapPaced, sortByPath } from './pace.ts';
 import { checkPath, isReserved } from './paths.ts';
-import { PhaseRunner, type StepOptions } from './steps.ts';
+import { PhaseRunner, type StepOptions } from './phase-runner.ts';
 import { counterOf, type Data, type LiveZnode, type TreeClient, type Znode } from './tree.ts';
 
 /** Estimates for a znode, its counterpart and their plan. Data is off the heap. */

@@ -14,8 +14,8 @@ import {
 import { counterBatches } from './counters.ts';
 import { unguardedText, witnessOf } from './guard.ts';
 import { eachPaced } from './pace.ts';
+import { windowsOf } from './phase-runner.ts';
 import type { WritePlan } from './plan.ts';
-import { windowsOf } from './steps.ts';
 import type { PlannedChange, TreeClient } from './tree.ts';
 import { plannedGrowthOf } from './usage.ts';
 

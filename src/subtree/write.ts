@@ -23,9 +23,9 @@ import {
 import { BATCH_ATTEMPTS_MAX, HeldGuards, unguardedText, witnessOf } from './guard.ts';
 import { eachPaced, mapPaced } from './pace.ts';
 import { somePaths } from './paths.ts';
+import { PhaseRunner, type StepOptions } from './phase-runner.ts';
 import { planWrite, type WritePlan, type WritePlanOptions } from './plan.ts';
 import { findZnode, type ReadOptions, readSubtree, type Subtree } from './read.ts';
-import { PhaseRunner, type StepOptions } from './steps.ts';
 import { closedParents, TemporaryAcls } from './temporary-acl.ts';
 import type { PlannedChange, SubtreeLocation, TreeClient } from './tree.ts';
 import { needsCredentials, probeRecreations } from './unreadable.ts';

@@ -1,7 +1,7 @@
 import { errorOf } from '../../base/error-of.ts';
-import type { SaslMechanism } from '../../client/core/authentication.ts';
+import type { SaslMechanism } from '../../client/core/credentials.ts';
+import { digestMd5 } from '../../client/digest-md5.ts';
 import type { ClientOptions, Credential } from '../../client/open.ts';
-import { digestMd5 } from '../../client/sasl.ts';
 import type { Environment } from '../../config/shell-variables.ts';
 import { type KerberosOptions, kerberos } from '../../entry/kerberos.ts';
 import { environmentEntries } from '../../io/node/process/process-facts.ts';

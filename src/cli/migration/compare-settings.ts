@@ -14,7 +14,7 @@ import {
 import type { Setting, Settings } from '../../config/settings.ts';
 import { pathOfUrl } from '../../security/jaas-logins.ts';
 import { isSameFile } from '../configuration/relative-paths.ts';
-import type { JavaProcess, ZooKeeperProcess } from './zookeeper-process.ts';
+import type { JavaProcess, ZooKeeperProcess } from './java-process.ts';
 
 /** Quoll's own keys, and the membership, which the preflight compares with ZooKeeper's data. */
 const NOT_COMPARED = /^(quoll\.|gossip\.|server\.|group\.|weight\.|dynamicConfigFile$)/;

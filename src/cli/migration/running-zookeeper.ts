@@ -8,8 +8,8 @@ import { Dialer } from '../../io/node/sockets/dialer.ts';
 import { isSameFile } from '../configuration/relative-paths.ts';
 import { askWord } from '../connection/ask-word.ts';
 import { compareSettings } from './compare-settings.ts';
+import { findZooKeepers } from './java-process.ts';
 import { type PeerHost, realPeerHost } from './preflight-network.ts';
-import { findZooKeepers } from './zookeeper-process.ts';
 
 const NOT_CHECKED_ADVICE =
   "Run the preflight on Linux beside ZooKeeper and as its user, or copy the -D options of ZooKeeper's command line to zoo.cfg yourself";

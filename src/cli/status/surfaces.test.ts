@@ -9,7 +9,7 @@ import {
 } from '../../admin/four-letter/words.test-helper.ts';
 import { assessmentOf } from '../../admin/http/api/status.ts';
 import { endpoints } from '../../admin/http/app.ts';
-import { LatencyHistograms } from '../../admin/metrics/latencies.ts';
+import { LatencyHistograms } from '../../admin/metrics/latency-histograms.ts';
 import { load } from '../../config/load.test-helper.ts';
 import { healthOf } from '../../console/ensemble/health.ts';
 import { problemsNamed } from '../../problems/catalogue.ts';

@@ -4,7 +4,7 @@ import { ConcurrentWriteError, SubtreeError, type SubtreeErrorCode } from '../..
 import { releaseGuards } from '../../subtree/guard.ts';
 import { moveSubtree } from '../../subtree/move.ts';
 import { somePaths } from '../../subtree/paths.ts';
-import type { StepOptions } from '../../subtree/steps.ts';
+import type { StepOptions } from '../../subtree/phase-runner.ts';
 import type { SubtreeLocation } from '../../subtree/tree.ts';
 import {
   copySubtree,

@@ -1,7 +1,7 @@
 import { DecodeError, type Reader } from '../../base/reader.ts';
 import { XID_CHANGES } from '../../protocol/changes.ts';
 import { Err, KEEP_ALIVE_ZXID, Op, Xid } from '../../protocol/constants.ts';
-import type { Credentials } from './authentication.ts';
+import type { Credentials } from './credentials.ts';
 import type { RequestPipeline } from './pipeline.ts';
 import type { SessionTimeouts } from './session-timeouts.ts';
 import type { ClientWatchManager } from './watch-manager.ts';

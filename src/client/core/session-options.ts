@@ -1,6 +1,6 @@
 import type { Prng } from '../../base/prng.ts';
 import type { Peer } from '../../io/network.ts';
-import type { SessionExchange } from './authentication.ts';
+import type { SessionExchange } from './credentials.ts';
 import type { BackOff } from './hosts.ts';
 
 export interface SessionOptions {

@@ -4,8 +4,8 @@ import type { Writer } from '../../base/writer.ts';
 import type { Peer } from '../../io/network.ts';
 import { Err, Op, Xid } from '../../protocol/constants.ts';
 import { encodeRequest } from '../../protocol/frames.ts';
-import { Credentials } from './authentication.ts';
 import { type Call, ERR_CLOSING } from './call.ts';
+import { Credentials } from './credentials.ts';
 import {
   type Delivery,
   type DropReason,

@@ -6,7 +6,7 @@ import type { PeerPoll, PeerPoller } from '../peer-poll.ts';
 import type { Hello } from '../transport/hello.ts';
 import type { PeerAddress } from '../transport/peers.ts';
 import { AbsentVoterProber } from './absent-voter-prober.ts';
-import { NewAddressVerifier } from './new-addresses.ts';
+import { NewAddressVerifier } from './new-address-verifier.ts';
 import { plan, type ReconcilerServer, type ReconcilerStep, votersOf } from './plan.ts';
 import type { SendProbe } from './probe.ts';
 import { decodeServerLines, type ServerLines, samePeerLines } from './server-lines.ts';

@@ -4,8 +4,8 @@ import type { Network, PeerCredentials, Stream, StreamHandler } from '../../io/n
 import type { Secrets } from '../../io/secrets.ts';
 import type { HandshakeChannel, PeerHandshake } from '../../io/transport-security.ts';
 import type { Rollout } from '../../security/peers/config.ts';
+import { SaslRejectedError } from '../transport/auth-failure-tracker.ts';
 import { EncryptedStream } from '../transport/encrypted-stream.ts';
-import { SaslRejectedError } from '../transport/rejections.ts';
 import { AUTH_MESSAGE, AuthMessageChannel } from './message-channel.ts';
 
 export interface AuthenticationOptions extends Rollout {

@@ -3,10 +3,10 @@ import { silentLogger } from '../../io/logger.ts';
 import { SimClock } from '../../io/memory/clock.ts';
 import { NodeChecksums } from '../../io/node/checksums.ts';
 import { EventLoopTurn } from '../../replica/turn.ts';
+import { AuthFailureTracker, HOST_REFUSAL } from '../transport/auth-failure-tracker.ts';
 import { PeerListener } from '../transport/listener.ts';
 import { MemoryNetwork } from '../transport/memory-network.test-helper.ts';
 import { peerTime } from '../transport/peer-timeouts.test-helper.ts';
-import { AuthFailureTracker, HOST_REFUSAL } from '../transport/rejections.ts';
 import { NewCredentialsCheck } from './new-credentials-check.ts';
 
 const addressOf = (serverId: number) => ({ serverId, host: `zk${serverId}`, port: 1 });

@@ -9,9 +9,9 @@ import type { PeerHandshake, TransportSecurity } from '../../io/transport-securi
 import type { NamedServer } from '../../protocol/ensemble-text.ts';
 import { isWildcardHost } from '../../protocol/server-line.ts';
 import type { Membership } from '../../state/membership.ts';
+import { HOST_REFUSAL } from '../transport/auth-failure-tracker.ts';
 import { type Hello, Purpose } from '../transport/hello.ts';
 import type { KeyFile } from '../transport/key-file.ts';
-import { HOST_REFUSAL } from '../transport/rejections.ts';
 import { authenticatedNetwork } from './authenticated-network.ts';
 import {
   GossipKeyExchange,

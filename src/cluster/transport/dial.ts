@@ -1,12 +1,12 @@
 import { systemCodesOf } from '../../base/error-of.ts';
 import type { Clock } from '../../io/clock.ts';
 import type { Peer, Stream } from '../../io/network.ts';
+import { failedCredential, refusedCredential } from './auth-failure-tracker.ts';
 import { EncryptedStream } from './encrypted-stream.ts';
 import { type FrameHandler, FrameStream, FrameType } from './frames.ts';
 import { encodeHello, type Hello } from './hello.ts';
 import type { PeerIo } from './listener.ts';
 import { PROBE_EVERY_MS, probeNetwork } from './outage.ts';
-import { failedCredential, refusedCredential } from './rejections.ts';
 import { isRunningAt } from './running-check.ts';
 
 /** Without an answer from the peer's host, these say nothing about whether the peer runs. */

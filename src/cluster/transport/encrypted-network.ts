@@ -10,13 +10,13 @@ import type {
   StreamHandler,
 } from '../../io/network.ts';
 import type { Secrets } from '../../io/secrets.ts';
+import { KEY_REFUSAL } from './auth-failure-tracker.ts';
 import {
   EncryptedStream,
   type EncryptionContext,
   type EncryptionFailure,
 } from './encrypted-stream.ts';
 import { refusalFrame } from './frames.ts';
-import { KEY_REFUSAL } from './rejections.ts';
 
 /** The minimum time between log messages, so that repeated attempts cannot flood the log. */
 const SILENCE_MS = 60_000;

@@ -3,7 +3,7 @@ import { copyBytes, partOf } from '../../base/bytes.ts';
 import type { Ciphers } from '../../io/ciphers.ts';
 import type { Stream, StreamHandler } from '../../io/network.ts';
 import type { Secrets } from '../../io/secrets.ts';
-import { HEADER_BYTES, RecordCipher, recordBytes } from './encrypted-records.ts';
+import { HEADER_BYTES, RecordCipher, recordBytes } from './record-cipher.ts';
 
 /** First byte of a greeting; a plain frame begins with its length, and so with a zero. */
 const GREETING = 0x51;

@@ -5,10 +5,10 @@ import { ListenerSet } from '../../io/listener-set.ts';
 import type { Logger } from '../../io/logger.ts';
 import type { ListenOptions, Network, Stream } from '../../io/network.ts';
 import type { EventLoopTurn } from '../../replica/turn.ts';
+import type { AuthFailureTracker } from './auth-failure-tracker.ts';
 import { type FrameHandler, FrameStream, FrameType } from './frames.ts';
 import { ANY_SERVER, decodeHello, type Greeting, Purpose, reachableAt } from './hello.ts';
 import type { PeerTimeouts } from './peer-timeouts.ts';
-import type { AuthFailureTracker } from './rejections.ts';
 
 /** Handles a hello. Returns a handler, a reason for refusal, or null if it has already replied. */
 export type Acceptance = (hello: Greeting, frames: FrameStream) => FrameHandler | string | null;

@@ -3,12 +3,12 @@ import { silentLogger } from '../../io/logger.ts';
 import { SimClock } from '../../io/memory/clock.ts';
 import { DECODE_ERROR_ALERT, EMPTY_CLIENT_HELLO } from '../../io/tls-probe.ts';
 import { EventLoopTurn } from '../../replica/turn.ts';
+import { AuthFailureTracker } from './auth-failure-tracker.ts';
 import { FrameType } from './frames.ts';
 import { Purpose } from './hello.ts';
 import { NamedNetwork, NO_CHECKSUMS } from './named-network.test-helper.ts';
 import { OutLink } from './out-link.ts';
 import { peerTime } from './peer-timeouts.test-helper.ts';
-import { AuthFailureTracker } from './rejections.ts';
 
 const IDENTITY = new Uint8Array(16).fill(3);
 const ADDRESS = '10.0.0.3';

@@ -1,10 +1,10 @@
 import type { Acceptor } from '../acceptor.ts';
 import { type Ballot, compareBallots, NO_BALLOT } from '../ballot.ts';
-import type { PaxosState } from '../core.ts';
 import type { Election, Promised } from '../election.ts';
 import type { Entry } from '../entry.ts';
 import type { Message } from '../messages.ts';
 import { Paxos, type PaxosOptions } from '../paxos.ts';
+import type { PaxosState } from '../paxos-state.ts';
 import type { SharedFields } from '../status.ts';
 import { testChain } from './chain.ts';
 import { run, type Weights } from './chaos.ts';

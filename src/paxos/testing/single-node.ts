@@ -1,6 +1,6 @@
 import { NO_BALLOT } from '../ballot.ts';
-import type { PaxosOptions } from '../core.ts';
 import type { ChainHash } from '../entry.ts';
+import type { PaxosOptions } from '../paxos-state.ts';
 import { testCrc } from './chain.ts';
 
 /** An empty replica that is the only voter. */

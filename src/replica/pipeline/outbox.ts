@@ -1,6 +1,6 @@
 import { COMMANDS_IN_FLIGHT_BYTES_MAX } from '../../base/limits.ts';
 import type { Writer } from '../../base/writer.ts';
-import { BatchBuilder } from './batches.ts';
+import { BatchBuilder } from './batch-builder.ts';
 
 /** The commands of one turn, sent to the leader together. */
 export interface Chunk {

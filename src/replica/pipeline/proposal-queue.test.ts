@@ -17,7 +17,7 @@ import {
   CommandKind,
 } from '../../state/command.ts';
 import { type CommandInput, encodeCommand } from '../../state/testing/commands.ts';
-import { FULL_BATCH_BYTES } from './batches.ts';
+import { FULL_BATCH_BYTES } from './batch-builder.ts';
 import { ProposalQueue } from './proposal-queue.ts';
 
 const FLAGS = CommandFlag.enforceQuota | CommandFlag.skipACL;

@@ -5,7 +5,7 @@ import type { Clock } from '../../io/clock.ts';
 import { Op } from '../../protocol/constants.ts';
 import { COMMAND_HEADER_BYTES, CommandHeader, CommandKind } from '../../state/command.ts';
 import { Identities } from '../../state/identities.ts';
-import { BatchBuilder, FULL_BATCH_BYTES } from './batches.ts';
+import { BatchBuilder, FULL_BATCH_BYTES } from './batch-builder.ts';
 
 /** Offsets in a command's header. The leader sets the flags and the time. */
 const FLAGS_AT = 2;

@@ -8,7 +8,7 @@ import type { State } from '../../state/state.ts';
 import { openingBody } from '../opening.ts';
 import { awaitsFollowers, type IdentityOf, proposalFor } from '../reconfiguration.ts';
 import type { ReplicaStats } from '../stats.ts';
-import { FULL_BATCH_BYTES } from './batches.ts';
+import { FULL_BATCH_BYTES } from './batch-builder.ts';
 import type { GroupCommit } from './group-commit.ts';
 import type { ProposalQueue } from './proposal-queue.ts';
 

@@ -7,9 +7,9 @@ import { Acl } from '../../state/acl.ts';
 import { ChangeKind, ChangeList } from '../../state/outcome.ts';
 import type { Tenant } from '../../state/policy/policy.ts';
 import { watchBytes } from './table.ts';
+import { checkWatchInvariants } from './watch-manager.checks.ts';
+import { WatchManager } from './watch-manager.ts';
 import { CHILD_TABLE, DATA_TABLE, type Watcher, WatcherState, WatchMode } from './watcher.ts';
-import { checkWatchInvariants } from './watches.checks.ts';
-import { WatchManager } from './watches.ts';
 
 const LONG = `/a/${'é'.repeat(40)}`;
 const PATHS = ['/', '/a', '/a/b', '/a/b/c', '/ab', '/b', LONG, `${LONG}/d`];

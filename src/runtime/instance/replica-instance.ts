@@ -6,7 +6,7 @@ import { sleep } from '../../io/clock.ts';
 import { isDiskError } from '../../io/disk.ts';
 import { startTask } from '../../io/scheduler.ts';
 import { type Entry, EntryKind } from '../../paxos/entry.ts';
-import type { Expiring } from '../../replica/leadership.ts';
+import type { Expiring } from '../../replica/leader-duties.ts';
 import { ContainerAndTtlReaper } from '../../replica/reaper.ts';
 import type { Replica } from '../../replica/replica.ts';
 import { Snapshotter } from '../../replica/snapshotter.ts';
@@ -39,7 +39,7 @@ import { startPeerStatusPoll } from './peer-status-poll.ts';
 import { WriteProgressMonitor } from './progress-monitor.ts';
 import { startSessionLookup } from './session-lookup.ts';
 import { startSessionSweep } from './session-sweep.ts';
-import { TreeShrinkScheduler } from './shrinking.ts';
+import { TreeShrinkScheduler } from './tree-shrink-scheduler.ts';
 
 const SERVING_POLL_MS = 1;
 

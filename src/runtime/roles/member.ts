@@ -49,7 +49,7 @@ import type { BootstrapGate } from '../archive/bootstrap-gate.ts';
 import { type GossipEndpoint, memberEndpoint } from '../gossip/meta.ts';
 import type { Io } from '../io.ts';
 import { LineageDriver } from '../lineage/lineage.ts';
-import { LocalConfigUpdater } from '../reconfig/local-configuration.ts';
+import { LocalConfigUpdater } from '../reconfig/local-config-updater.ts';
 import { PublishedAddress } from '../reconfig/published-address.ts';
 import { createHistory } from '../seed/create-history.ts';
 import { isIncomplete } from '../startup/history.ts';

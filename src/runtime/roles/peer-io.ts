@@ -1,7 +1,7 @@
+import { AuthFailureTracker } from '../../cluster/transport/auth-failure-tracker.ts';
 import { EncryptedNetwork } from '../../cluster/transport/encrypted-network.ts';
 import type { PeerIo } from '../../cluster/transport/listener.ts';
 import { PeerTimeouts } from '../../cluster/transport/peer-timeouts.ts';
-import { AuthFailureTracker } from '../../cluster/transport/rejections.ts';
 import type { Timeouts } from '../../config/timeouts.ts';
 import type { Network } from '../../io/network.ts';
 import { EventLoopTurn } from '../../replica/turn.ts';

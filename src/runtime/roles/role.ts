@@ -8,7 +8,7 @@ import type { Storage } from '../../storage/storage.ts';
 import type { DiskFaultPolicy } from '../disk/policy.ts';
 import type { GossipRole } from '../gossip/meta.ts';
 import type { LineageDriver } from '../lineage/lineage.ts';
-import type { LocalConfigUpdater } from '../reconfig/local-configuration.ts';
+import type { LocalConfigUpdater } from '../reconfig/local-config-updater.ts';
 import type { DirectoryContents } from '../startup/inspect.ts';
 import type { Preparation } from '../startup/plan-history.ts';
 import type { StartOverRequest } from '../startup/start-over.ts';

@@ -4,7 +4,7 @@ import { expect, it, vi } from 'vitest';
 import { memoryBudget } from '../../base/memory-budget.ts';
 import { Reader } from '../../base/reader.ts';
 import { fuzzCount } from '../../base/testing/runs.test-helper.ts';
-import { DigestMd5 } from '../../client/sasl.ts';
+import { DigestMd5 } from '../../client/digest-md5.ts';
 import { load } from '../../config/load.test-helper.ts';
 import type { ServerConfig } from '../../config/server-config.ts';
 import type { GssContext } from '../../io/gssapi.ts';

@@ -1,7 +1,7 @@
+import { AccidentContext, type AccidentContextOptions } from './accident-context.ts';
 import { copyServer, copyStandsIn, copyVolume, wrongVolume } from './copies.ts';
 import { cloneEnsemble, createEnsemble, type OtherEnsemble } from './other-ensemble.ts';
 import { rollBack, rollBackAmidFaults, rollBackWithoutLeader } from './rollbacks.ts';
-import { AccidentContext, type AccidentContextOptions } from './site.ts';
 import { type VolumeSnapshot, VolumeSnapshots } from './volumes.ts';
 
 /** After the last fault, for accidents to end and for other ensembles to converge. */

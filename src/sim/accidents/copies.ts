@@ -8,8 +8,8 @@ import { toleratesDiskLoss } from '../fault-budget.ts';
 import { ClientHistory } from '../history.ts';
 import type { SimServer } from '../server.ts';
 import { act } from '../workload.ts';
+import type { AccidentContext } from './accident-context.ts';
 import { awaitRepair, candidates } from './rollbacks.ts';
-import type { AccidentContext } from './site.ts';
 import type { VolumeSnapshot, VolumeSnapshots } from './volumes.ts';
 
 const LIFETIME_MS = [500, 8_000] as const;

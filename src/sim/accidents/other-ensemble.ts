@@ -7,9 +7,9 @@ import { ClientHistory } from '../history.ts';
 import type { SimServer } from '../server.ts';
 import { placeAtSites } from '../sites.ts';
 import { act } from '../workload.ts';
+import { type AccidentContext, writeOnce } from './accident-context.ts';
 import { checkConflicts, type MemberRecord } from './conflicts.ts';
 import { addressOf, NO_HOOKS } from './copies.ts';
-import { type AccidentContext, writeOnce } from './site.ts';
 import type { VolumeSnapshot, VolumeSnapshots } from './volumes.ts';
 
 const THINK_MS = 200;

@@ -2,7 +2,7 @@ import { parsePeerNotes, peerNotesPath } from '../../cluster/admission/peer-note
 import { DEFAULT_TIMEOUTS } from '../../config/timeouts.ts';
 import { toleratesDiskLoss } from '../fault-budget.ts';
 import type { SimServer } from '../server.ts';
-import type { AccidentContext } from './site.ts';
+import type { AccidentContext } from './accident-context.ts';
 import type { VolumeSnapshot, VolumeSnapshots } from './volumes.ts';
 
 /** Two keepalives, which tell the peers what a voter has on its disk. */

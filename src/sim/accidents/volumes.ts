@@ -2,7 +2,7 @@ import type { SimDisk } from '../../io/memory/disk.ts';
 import { type Configuration, configurationIn } from '../../paxos/configuration.ts';
 import { EntryKind } from '../../paxos/entry.ts';
 import type { SimServer } from '../server.ts';
-import type { AccidentContext } from './site.ts';
+import type { AccidentContext } from './accident-context.ts';
 
 const SNAPSHOT_EVERY_MS = 1_000;
 const KEPT_MAX = 12;

@@ -55,7 +55,7 @@ export const ACCIDENT_BUGS: readonly PlantedBug[] = [
     name: 'a rolled-back voter counts for a deposed leader',
     layer,
     breaks: 'a voter that was rolled back votes only under a fresh ballot',
-    edits: [edit('paxos/core.ts', '!this.freshBallots.has(ballot)', 'false')],
+    edits: [edit('paxos/paxos-state.ts', '!this.freshBallots.has(ballot)', 'false')],
     focus: accidents('rollBackAmidFaults'),
   },
   {

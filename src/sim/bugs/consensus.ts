@@ -86,7 +86,7 @@ export const CONSENSUS_BUGS: readonly PlantedBug[] = [
     name: 'a promise is not persisted',
     layer,
     breaks: 'fsync before acknowledging; Paxos Made Simple, 2.5',
-    edits: [edit('paxos/core.ts', 'this.promisedWrite = this.saveState();', '')],
+    edits: [edit('paxos/paxos-state.ts', 'this.promisedWrite = this.saveState();', '')],
     focus: { ...TAKING_TURNS, faults: ['takingTurns', 'pause', 'kill'] },
   },
   {
@@ -140,7 +140,9 @@ export const CONSENSUS_BUGS: readonly PlantedBug[] = [
     name: 'truncation does not lower the durable index',
     layer,
     breaks: 'truncation lowers the durable index; ClickHouse #102629',
-    edits: [edit('paxos/core.ts', 'this.durable = Math.min(this.durable, fromSlot - 1);', '')],
+    edits: [
+      edit('paxos/paxos-state.ts', 'this.durable = Math.min(this.durable, fromSlot - 1);', ''),
+    ],
     faultEdits: DEEP_PIPELINE,
     focus: TAKING_TURNS,
   },
@@ -186,7 +188,7 @@ export const CONSENSUS_BUGS: readonly PlantedBug[] = [
       edit('paxos/leader.ts', 'return this.probeWanted;', 'return this.confirmed;'),
       // Entries that only a deposed leader accepted hide the first slots that its peers decided.
       edit(
-        'replica/leadership.ts',
+        'replica/leader-duties.ts',
         'const slot = this.paxos.status.readIndex;',
         'const slot = this.paxos.status.decidedSlot;',
       ),
@@ -205,7 +207,7 @@ export const CONSENSUS_BUGS: readonly PlantedBug[] = [
     breaks: 'hints in the records are a lower bound',
     edits: [
       edit(
-        'paxos/core.ts',
+        'paxos/paxos-state.ts',
         'return Math.min(chosen, this.log.lastSlot, (stopSign ?? Number.POSITIVE_INFINITY) - 1);',
         'return Math.min(this.log.lastSlot, (stopSign ?? Number.POSITIVE_INFINITY) - 1);',
       ),

@@ -3,8 +3,8 @@ import { NodeSecrets } from '../../io/node/crypto/secrets.ts';
 import { findBug, PLANTED_BUGS as PAXOS_BUGS } from '../../paxos/testing/planted-bugs.ts';
 import { SimChecksums } from '../checksums.ts';
 import type { Edit, PlantedBug } from './bug.ts';
-import { type Finding, type Load, PlantedBugSearch } from './hunt.ts';
 import { PLANTED_BUGS } from './list.ts';
+import { type Finding, type Load, PlantedBugSearch } from './planted-bug-search.ts';
 
 const USAGE = `npm run sim:bugs -- [options]: check that the simulator finds planted bugs
 

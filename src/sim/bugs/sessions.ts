@@ -106,7 +106,7 @@ export const SESSION_BUGS: readonly PlantedBug[] = [
     breaks: 'idle times survive failover',
     edits: [
       edit(
-        'replica/leadership.ts',
+        'replica/leader-duties.ts',
         'return this.startsAt !== null && this.state.slot >= this.startsAt;',
         'return this.startsAt !== null;',
       ),

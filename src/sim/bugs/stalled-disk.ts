@@ -20,7 +20,9 @@ export const STALLED_DISK_BUGS: readonly PlantedBug[] = [
     name: 'a server that runs ahead reports applied entries as its watermark',
     layer,
     breaks: 'a power failure is no rollback',
-    edits: [edit('paxos/core.ts', 'slot: this.stored, promised', 'slot: this.delivered, promised')],
+    edits: [
+      edit('paxos/paxos-state.ts', 'slot: this.stored, promised', 'slot: this.delivered, promised'),
+    ],
     focus: STALLS,
     isFast: true,
   },
@@ -30,7 +32,7 @@ export const STALLED_DISK_BUGS: readonly PlantedBug[] = [
     breaks: 'only what a quorum has on disk is applied',
     edits: [
       edit(
-        'paxos/core.ts',
+        'paxos/paxos-state.ts',
         'Math.min(this.chosen, available, barrier - 1);',
         'Math.min(this.runsAhead ? available : this.chosen, available, barrier - 1);',
       ),
@@ -43,7 +45,7 @@ export const STALLED_DISK_BUGS: readonly PlantedBug[] = [
     breaks: 'a buffer is reused only after its write',
     edits: [
       edit(
-        'paxos/core.ts',
+        'paxos/paxos-state.ts',
         'const { log, stored } = this;',
         'const { log, delivered: stored } = this;',
       ),

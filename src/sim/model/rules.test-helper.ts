@@ -3,10 +3,10 @@ import { RollbackDetector } from '../../cluster/admission/rollbacks.ts';
 import { StartupWatermarks } from '../../cluster/admission/startup-watermarks.ts';
 import { Acceptor } from '../../paxos/acceptor.ts';
 import { NO_BALLOT } from '../../paxos/ballot.ts';
-import { PaxosState } from '../../paxos/core.ts';
 import { Election } from '../../paxos/election.ts';
 import { Leader } from '../../paxos/leader.ts';
 import { Paxos } from '../../paxos/paxos.ts';
+import { PaxosState } from '../../paxos/paxos-state.ts';
 
 // biome-ignore lint/suspicious/noExplicitAny: the replacements reach private members
 type Any = any;

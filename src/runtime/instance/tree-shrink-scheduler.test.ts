@@ -4,7 +4,7 @@ import { SimClock } from '../../io/memory/clock.ts';
 import { snapshotBaseOf } from '../../replica/restart-cost.ts';
 import { Snapshotter } from '../../replica/snapshotter.ts';
 import { State } from '../../state/state.ts';
-import { TreeShrinkScheduler } from './shrinking.ts';
+import { TreeShrinkScheduler } from './tree-shrink-scheduler.ts';
 
 const MIB = 2 ** 20;
 const DATA = new Uint8Array(4_000);

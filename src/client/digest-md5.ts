@@ -6,7 +6,7 @@ import {
   digestProofs,
   parseDirectives,
 } from '../protocol/digest-md5.ts';
-import type { SaslExchange, SaslMechanism } from './core/authentication.ts';
+import type { SaslExchange, SaslMechanism } from './core/credentials.ts';
 import { checkOptions, checkValue, Option } from './options.ts';
 
 export interface DigestMd5Options {

@@ -2,7 +2,7 @@ import { errorOf } from '../base/error-of.ts';
 import type { Clock } from '../io/clock.ts';
 import type { Network } from '../io/network.ts';
 import { LoginError } from './connection-error.ts';
-import type { SaslResult, SessionExchange } from './core/authentication.ts';
+import type { SaslResult, SessionExchange } from './core/credentials.ts';
 import type { ClientSession } from './core/session.ts';
 import { warnOfRetry } from './warnings.ts';
 

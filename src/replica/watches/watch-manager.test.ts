@@ -3,8 +3,8 @@ import { utf8Decode, utf8Encode } from '../../base/utf8.ts';
 import { SimClock } from '../../io/memory/clock.ts';
 import { Acl } from '../../state/acl.ts';
 import { ChangeKind, ChangeList } from '../../state/outcome.ts';
+import { WatchManager } from './watch-manager.ts';
 import { type Watcher, WatcherState, WatchMode } from './watcher.ts';
-import { WatchManager } from './watches.ts';
 
 const NAMES = ['', 'created', 'deleted', 'changed', 'children'];
 const SECRET = { id: 9 } as unknown as Acl;

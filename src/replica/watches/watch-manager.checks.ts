@@ -6,8 +6,8 @@ import {
   type WatchEventBacklog,
 } from './backlog.ts';
 import { NEXT_OF_WATCHER, PATH, type WatchTable } from './table.ts';
+import type { WatchManager } from './watch-manager.ts';
 import { CHILD_TABLE, DATA_TABLE, type Watcher, WatchMode } from './watcher.ts';
-import type { WatchManager } from './watches.ts';
 
 /** Reading a larger table each time would slow down the tests of scale. */
 const WATCHES_MAX = 2_000;

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { BATCH_BYTES_MAX } from '../../base/limits.ts';
 import { Reader } from '../../base/reader.ts';
-import { BatchBuilder } from './batches.ts';
+import { BatchBuilder } from './batch-builder.ts';
 
 function put(batches: BatchBuilder, length: number, fill: number): void {
   batches.open().raw(new Uint8Array(length).fill(fill));

@@ -7,7 +7,7 @@ import { RESETS_DECIDED, type Touch } from '../liveness/messages.ts';
 import { CommandKind } from '../state/command.ts';
 import { State } from '../state/state.ts';
 import { agesBody, encodeCommand, openingBody } from '../state/testing/commands.ts';
-import { AGES_MARK, LeaderDuties } from './leadership.ts';
+import { AGES_MARK, LeaderDuties } from './leader-duties.ts';
 import { NO_PEERS } from './peer-port.ts';
 import { ProposalQueue } from './pipeline/proposal-queue.ts';
 

@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import { SLOTS_RETAINED_MAX } from '../base/limits.ts';
 import { NO_BALLOT } from './ballot.ts';
-import { PaxosState } from './core.ts';
 import type { Message } from './messages.ts';
+import { PaxosState } from './paxos-state.ts';
 import {
   ballot,
   configuration,

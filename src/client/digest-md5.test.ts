@@ -2,7 +2,7 @@ import { createHash } from 'node:crypto';
 import { describe, expect, it } from 'vitest';
 import { utf8Decode, utf8Encode } from '../base/utf8.ts';
 import { parseDirectives } from '../protocol/digest-md5.ts';
-import { DigestMd5, digestMd5 } from './sasl.ts';
+import { DigestMd5, digestMd5 } from './digest-md5.ts';
 
 const text = (token: Uint8Array | string): string =>
   typeof token === 'string' ? token : utf8Decode(token, 0, token.length);
