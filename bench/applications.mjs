@@ -7,13 +7,13 @@ import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { projectRoot } from '../test/lib/builds.mjs';
 import { MIXES, MixLoad } from './applications/load.mjs';
-import { BlockDevice } from './device.mjs';
-import { OwnEnsemble } from './ensemble.mjs';
-import { record } from './figures.mjs';
-import { compilerSeconds } from './jvm-threads.mjs';
-import { listOption, positiveOption } from './options.mjs';
-import { cpuSeconds } from './processes.mjs';
-import { formatNumber, markdownRow, quantile } from './stats.mjs';
+import { BlockDevice } from './lib/device.mjs';
+import { OwnEnsemble } from './lib/ensemble.mjs';
+import { record } from './lib/figures.mjs';
+import { compilerSeconds } from './lib/jvm-threads.mjs';
+import { listOption, positiveOption } from './lib/options.mjs';
+import { cpuSeconds } from './lib/processes.mjs';
+import { formatNumber, markdownRow, quantile } from './lib/stats.mjs';
 
 const { values: options } = parseArgs({
   options: {

@@ -13,10 +13,10 @@ import { startGateway } from '../test/lib/s3-gateway.mjs';
 import { BUCKET, Seaweed } from '../test/lib/seaweed.mjs';
 import { fourLetterWord, freePort, startServer, writeConfig } from '../test/lib/servers.mjs';
 import { eventually, pauseMs } from '../test/lib/waiting.mjs';
-import { record } from './figures.mjs';
-import { DATA, fill } from './fill.mjs';
-import { describeMachine, machineFacts } from './machine.mjs';
-import { median } from './stats.mjs';
+import { record } from './lib/figures.mjs';
+import { DATA, fill } from './lib/fill.mjs';
+import { describeMachine, machineFacts } from './lib/machine.mjs';
+import { median } from './lib/stats.mjs';
 
 const IN_FLIGHT = 64;
 const INTERVAL_MS = 2_000;

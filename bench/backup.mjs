@@ -5,9 +5,9 @@ import { connect } from '../dist/client.js';
 import { quoll } from '../test/lib/commands.mjs';
 import { Ensemble } from '../test/lib/ensemble.mjs';
 import { pauseMs } from '../test/lib/waiting.mjs';
-import { DATA, fill } from './fill.mjs';
-import { describeMachine, machineFacts } from './machine.mjs';
-import { median } from './stats.mjs';
+import { DATA, fill } from './lib/fill.mjs';
+import { describeMachine, machineFacts } from './lib/machine.mjs';
+import { median } from './lib/stats.mjs';
 
 const IN_FLIGHT = 64;
 const BASELINE_MS = 4000;

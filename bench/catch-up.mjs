@@ -8,7 +8,7 @@ import { parseArgs } from 'node:util';
 import { Ensemble } from '../test/lib/ensemble.mjs';
 import { eventually } from '../test/lib/waiting.mjs';
 import { Connection } from '../test/lib/wire.mjs';
-import { median } from './stats.mjs';
+import { median } from './lib/stats.mjs';
 
 const { values: options } = parseArgs({
   options: {

@@ -7,11 +7,11 @@ import { parseArgs } from 'node:util';
 import { connect } from '../dist/client.js';
 import { killAll } from '../test/lib/commands.mjs';
 import { projectRoot } from '../test/lib/servers.mjs';
-import { record } from './figures.mjs';
-import { compileGenerator, Generator } from './generator.mjs';
-import { cpuSeconds, residentBytes } from './processes.mjs';
-import { OwnServer } from './servers.mjs';
-import { formatNumber, median, spread } from './stats.mjs';
+import { record } from './lib/figures.mjs';
+import { compileGenerator, Generator } from './lib/generator.mjs';
+import { cpuSeconds, residentBytes } from './lib/processes.mjs';
+import { OwnServer } from './lib/servers.mjs';
+import { formatNumber, median, spread } from './lib/stats.mjs';
 
 const VALUE = 'x'.repeat(100);
 const { values, positionals } = parseArgs({
@@ -25,7 +25,7 @@ const { values, positionals } = parseArgs({
 });
 const options = Object.fromEntries(Object.entries(values).map(([k, v]) => [k, Number(v)]));
 const outDir = join(projectRoot, '.tmp/bench');
-const generator = new Generator(compileGenerator(join(projectRoot, 'bench'), outDir));
+const generator = new Generator(compileGenerator(outDir));
 
 class WithoutHistory extends OwnServer {
   configure() {

@@ -7,11 +7,11 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { parseArgs } from 'node:util';
 import { Connection, Flag } from '../test/lib/wire.mjs';
-import { OwnEnsemble } from './ensemble.mjs';
-import { record } from './figures.mjs';
-import { OpenLoopLoad, PATH, PING_AFTER_MS } from './open-loop.mjs';
-import { threadsCpuMs } from './processes.mjs';
-import { quantile } from './stats.mjs';
+import { OwnEnsemble } from './lib/ensemble.mjs';
+import { record } from './lib/figures.mjs';
+import { OpenLoopLoad, PATH, PING_AFTER_MS } from './lib/open-loop.mjs';
+import { threadsCpuMs } from './lib/processes.mjs';
+import { quantile } from './lib/stats.mjs';
 
 const { values: options } = parseArgs({
   options: {

@@ -8,9 +8,9 @@ import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { connect } from '../dist/client.js';
 import { freePort, projectRoot, startServer, writeConfig } from '../test/lib/servers.mjs';
-import { compileGenerator, Generator } from './generator.mjs';
-import { environment } from './processes.mjs';
-import { formatNumber, median, spread } from './stats.mjs';
+import { compileGenerator, Generator } from './lib/generator.mjs';
+import { environment } from './lib/processes.mjs';
+import { formatNumber, median, spread } from './lib/stats.mjs';
 
 const POLLED = [
   '/metrics',
@@ -42,7 +42,7 @@ const { values: options } = parseArgs({
   },
 });
 const outDir = join(projectRoot, '.tmp/bench');
-const generator = new Generator(compileGenerator(join(projectRoot, 'bench'), outDir));
+const generator = new Generator(compileGenerator(outDir));
 const directory = mkdtempSync(join(outDir, 'http-'));
 const [port, httpPort] = [await freePort(), await freePort()];
 const config = writeConfig(directory, port, {

@@ -16,11 +16,11 @@ import { parseArgs } from 'node:util';
 import { outputOf } from '../test/lib/commands.mjs';
 import { freePort, projectRoot, startServer, writeConfig } from '../test/lib/servers.mjs';
 import { Connection } from '../test/lib/wire.mjs';
-import { describeMachine, machineFacts } from './machine.mjs';
-import { environment, peakResidentBytes, settledResidentBytes } from './processes.mjs';
-import { ZOOKEEPER_VERSION } from './servers.mjs';
-import { median } from './stats.mjs';
-import { zooKeeperDirectory } from './zookeeper-directory.mjs';
+import { describeMachine, machineFacts } from './lib/machine.mjs';
+import { environment, peakResidentBytes, settledResidentBytes } from './lib/processes.mjs';
+import { ZOOKEEPER_VERSION } from './lib/servers.mjs';
+import { median } from './lib/stats.mjs';
+import { zooKeeperDirectory } from './lib/zookeeper-directory.mjs';
 
 const CHILDREN = 1000;
 const DATA = 'x'.repeat(100);

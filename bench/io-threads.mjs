@@ -13,14 +13,14 @@ import {
   writeConfig,
 } from '../test/lib/servers.mjs';
 import { eventually } from '../test/lib/waiting.mjs';
-import { record } from './figures.mjs';
-import { Fleet, writeFrame } from './fleet.mjs';
-import { compileGenerator, Generator, parseResult } from './generator.mjs';
-import { describeMachine, machineFacts } from './machine.mjs';
-import { environment, residentBytes, sleep } from './processes.mjs';
-import { create, SHAPES } from './shapes.mjs';
-import { formatNumber, median } from './stats.mjs';
-import { untilCompiled } from './warm-up.mjs';
+import { record } from './lib/figures.mjs';
+import { Fleet, writeFrame } from './lib/fleet.mjs';
+import { compileGenerator, Generator, parseResult } from './lib/generator.mjs';
+import { describeMachine, machineFacts } from './lib/machine.mjs';
+import { environment, residentBytes, sleep } from './lib/processes.mjs';
+import { create, SHAPES } from './lib/shapes.mjs';
+import { formatNumber, median } from './lib/stats.mjs';
+import { untilCompiled } from './lib/warm-up.mjs';
 
 const load = (connections, depth, reads) => ['-c', connections, '-d', depth, '-r', reads];
 /** `goal` is the main thread's CPU time with threads, as a share of that without. */
@@ -84,7 +84,7 @@ async function start({ side, ...launch }, directory, isTls) {
   const config = writeConfig(join(directory, `${side}-${port}`), port, isTls ? tls : {});
   const kind = side === 'zookeeper' ? 'zookeeper-3.10.0' : 'quoll';
   const server = await startServer(kind, config, port, { ...launch, env: environment });
-  const compiled = compileGenerator(join(projectRoot, 'bench'), join(projectRoot, '.tmp/bench'), {
+  const compiled = compileGenerator(join(projectRoot, '.tmp/bench'), {
     tls: isTls,
   });
   const target = `127.0.0.1:${isTls ? securePort : port}`;

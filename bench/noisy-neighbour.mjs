@@ -2,9 +2,9 @@
 // reads. Exits with 1 if a goal is missed. The flood comes from 127.0.0.2, which needs Linux.
 import { parseArgs } from 'node:util';
 import { applyPolicy } from '../test/tenants/policy.mjs';
-import { parseResult } from './generator.mjs';
-import { formatNumber, median } from './stats.mjs';
-import { openWorkspace } from './workspace.mjs';
+import { parseResult } from './lib/generator.mjs';
+import { formatNumber, median } from './lib/stats.mjs';
+import { openWorkspace } from './lib/workspace.mjs';
 
 const FLOOD_ADDRESS = '127.0.0.2';
 const WARMUP_SECONDS = 2;

@@ -7,8 +7,8 @@
 import { parseArgs } from 'node:util';
 import { Ensemble } from '../test/lib/ensemble.mjs';
 import { eventually } from '../test/lib/waiting.mjs';
-import { compileGenerator, Generator } from './generator.mjs';
-import { median } from './stats.mjs';
+import { compileGenerator, Generator } from './lib/generator.mjs';
+import { median } from './lib/stats.mjs';
 
 const { values: options } = parseArgs({
   options: {
@@ -19,7 +19,7 @@ const { values: options } = parseArgs({
 });
 const [seconds, rounds] = [Number(options.seconds), Number(options.rounds)];
 const WARMUP_S = 4;
-const generator = new Generator(compileGenerator('bench', '.tmp/bench'));
+const generator = new Generator(compileGenerator('.tmp/bench'));
 
 for (const count of options.counts.split(',').map(Number)) {
   const ensemble = await Ensemble.create('observers', { size: 3, joined: count });

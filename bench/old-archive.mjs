@@ -5,7 +5,7 @@ import { readFileSync, rmSync } from 'node:fs';
 import { parseArgs } from 'node:util';
 import { scratchDirectory } from '../test/lib/builds.mjs';
 import { OldArchive } from '../test/lib/old-archive.mjs';
-import { describeMachine, machineFacts } from './machine.mjs';
+import { describeMachine, machineFacts } from './lib/machine.mjs';
 
 const PAUSE_MS_GOAL = 50;
 const root = scratchDirectory('bench-old-archive');

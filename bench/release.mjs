@@ -12,12 +12,12 @@ import {
   scratchDirectory,
 } from '../test/lib/builds.mjs';
 import { killAll } from '../test/lib/commands.mjs';
-import { measureBurst } from './bursts.mjs';
-import { casesFor } from './cases.mjs';
-import { compileGenerator, Generator } from './generator.mjs';
-import { describeMachine, machineFacts, waitUntilIdle } from './machine.mjs';
-import { OwnServer } from './servers.mjs';
-import { median, quantile } from './stats.mjs';
+import { measureBurst } from './lib/bursts.mjs';
+import { casesFor } from './lib/cases.mjs';
+import { compileGenerator, Generator } from './lib/generator.mjs';
+import { describeMachine, machineFacts, waitUntilIdle } from './lib/machine.mjs';
+import { OwnServer } from './lib/servers.mjs';
+import { median, quantile } from './lib/stats.mjs';
 
 /**
  * The usual cases, each with the release that was best in it on the Node.js LTS. Against the latest
@@ -211,7 +211,7 @@ async function main() {
   // Builds them now, so that no build fails after minutes of measurements.
   for (const commit of cases.flatMap(commitsOf)) buildRelease(commit);
   const outDir = join(projectRoot, '.tmp/bench');
-  const generator = new Generator(compileGenerator(join(projectRoot, 'bench'), outDir));
+  const generator = new Generator(compileGenerator(outDir));
   console.log(describeMachine(machine));
   printRow('CPU time', 'against', 'that build', 'this build', 'efficiency', 'quartiles');
   for (const testCase of cases) {

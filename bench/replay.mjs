@@ -10,12 +10,12 @@ import { projectRoot, scratchDirectory } from '../test/lib/builds.mjs';
 import { fourLetterWord } from '../test/lib/servers.mjs';
 import { eventually } from '../test/lib/waiting.mjs';
 import { Connection, encodeWrite, writeType } from '../test/lib/wire.mjs';
-import { fill, pathOf } from './fill.mjs';
-import { busyness, describeMachine, machineFacts } from './machine.mjs';
-import { listOption, positiveOption } from './options.mjs';
-import { bytesPassedToWrite, runQueueMs } from './processes.mjs';
-import { OwnServer } from './servers.mjs';
-import { formatNumber, leastSquares, markdownRow } from './stats.mjs';
+import { fill, pathOf } from './lib/fill.mjs';
+import { busyness, describeMachine, machineFacts } from './lib/machine.mjs';
+import { listOption, positiveOption } from './lib/options.mjs';
+import { bytesPassedToWrite, runQueueMs } from './lib/processes.mjs';
+import { OwnServer } from './lib/servers.mjs';
+import { formatNumber, leastSquares, markdownRow } from './lib/stats.mjs';
 
 const TREES = {
   small: { znodes: 10_000, valueBytes: 100 },

@@ -1,22 +1,21 @@
 // npm run bench [-- options]. README.md says what is measured, and how.
 import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import { parseArgs } from 'node:util';
 import { killAll } from '../test/lib/commands.mjs';
-import { casesFor } from './cases.mjs';
-import { OwnEnsemble } from './ensemble.mjs';
-import { record } from './figures.mjs';
-import { compileGenerator, Generator } from './generator.mjs';
-import { judge } from './goals.mjs';
-import { LIVES } from './lives.mjs';
-import { measureLoads, sharesServers } from './loads.mjs';
-import { busyness, describeMachine, machineFacts } from './machine.mjs';
-import { writeMarkdown } from './markdown.mjs';
-import { mergeRuns } from './merge.mjs';
-import { hasErrors, jsonReport, terminalReport } from './report.mjs';
-import { HEAP_GIB, OtherServer, OwnServer, ZOOKEEPER_VERSION } from './servers.mjs';
-import { SWEEP_CASES, sweepPlot, sweepVerdict } from './sweep.mjs';
+import { casesFor } from './lib/cases.mjs';
+import { OwnEnsemble } from './lib/ensemble.mjs';
+import { record } from './lib/figures.mjs';
+import { compileGenerator, Generator } from './lib/generator.mjs';
+import { judge } from './lib/goals.mjs';
+import { LIVES } from './lib/lives.mjs';
+import { measureLoads, sharesServers } from './lib/loads.mjs';
+import { busyness, describeMachine, machineFacts } from './lib/machine.mjs';
+import { writeMarkdown } from './lib/markdown.mjs';
+import { mergeRuns } from './lib/merge.mjs';
+import { hasErrors, jsonReport, terminalReport } from './lib/report.mjs';
+import { HEAP_GIB, OtherServer, OwnServer, ZOOKEEPER_VERSION } from './lib/servers.mjs';
+import { SWEEP_CASES, sweepPlot, sweepVerdict } from './lib/sweep.mjs';
 
 /**
  * `warmUp` is for one server and for an ensemble, whose members each get only a share of the load.
@@ -176,8 +175,7 @@ async function main() {
   const options = parseOptions();
   if (options.help) return process.stdout.write(USAGE);
   if (options.merge) return reportMerged(options);
-  const benchDir = dirname(fileURLToPath(import.meta.url));
-  const root = dirname(benchDir);
+  const root = dirname(import.meta.dirname);
   const outDir = join(root, '.tmp', 'bench');
   const workDir = join(outDir, `run-${process.pid}`);
   const progress = progressSince(performance.now());
@@ -187,14 +185,14 @@ async function main() {
   checkMachine(machine, options, progress);
   progress(describeMachine(machine));
 
-  const generator = new Generator(compileGenerator(benchDir, outDir));
+  const generator = new Generator(compileGenerator(outDir));
   mkdirSync(workDir, { recursive: true });
   process.on('exit', () => {
     killAll();
     rmSync(workDir, { recursive: true, force: true });
   });
   for (const signal of ['SIGINT', 'SIGTERM']) process.on(signal, () => process.exit(130));
-  const bench = { options, generator, servers, benchDir, workDir, progress, machine, rows: [] };
+  const bench = { options, generator, servers, workDir, progress, machine, rows: [] };
   await measureAll(bench, cases);
   for (const row of bench.rows.filter((one) => !hasErrors(one)))
     record(row.metric ? `${row.case}.${row.metric}` : row.case, row.unit, row.samples);

@@ -3,8 +3,8 @@ import { appendFileSync, mkdirSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { projectRoot } from '../test/lib/builds.mjs';
-import { requireLts } from './lts.mjs';
-import { busyness, machineFacts } from './machine.mjs';
+import { requireLts } from './lib/lts.mjs';
+import { busyness, machineFacts } from './lib/machine.mjs';
 import { CLIENT_ROWS } from './scale/client-rows.mjs';
 import {
   describeResult,

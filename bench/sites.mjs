@@ -6,13 +6,13 @@
 import '../test/lib/faults/private-network.mjs';
 import { parseArgs } from 'node:util';
 import { projectRoot } from '../test/lib/builds.mjs';
-import { record } from './figures.mjs';
-import { listOption } from './options.mjs';
-import { Program } from './servers.mjs';
+import { record } from './lib/figures.mjs';
+import { listOption } from './lib/options.mjs';
+import { Program } from './lib/servers.mjs';
+import { formatValue, median } from './lib/stats.mjs';
 import { LAYOUTS, MultiSiteEnsemble } from './sites/ensemble.mjs';
 import { timeOperations } from './sites/operations.mjs';
 import { measureTraffic } from './sites/traffic.mjs';
-import { formatValue, median } from './stats.mjs';
 
 const { values: options } = parseArgs({
   options: {

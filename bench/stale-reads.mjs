@@ -6,8 +6,8 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { parseArgs } from 'node:util';
 import { Connection, Flag } from '../test/lib/wire.mjs';
-import { OwnEnsemble } from './ensemble.mjs';
-import { median } from './stats.mjs';
+import { OwnEnsemble } from './lib/ensemble.mjs';
+import { median } from './lib/stats.mjs';
 
 const { values: options } = parseArgs({
   options: {

@@ -13,8 +13,8 @@ import { Ensemble } from '../test/lib/ensemble.mjs';
 import { freePort, startServer, writeConfig } from '../test/lib/servers.mjs';
 import { eventually, pauseMs } from '../test/lib/waiting.mjs';
 import { Connection } from '../test/lib/wire.mjs';
-import { measureGap } from './failover.mjs';
-import { formatNumber, median, quantile } from './stats.mjs';
+import { measureGap } from './lib/failover.mjs';
+import { formatNumber, median, quantile } from './lib/stats.mjs';
 
 const POLL_MS = 2;
 const GIVE_UP_MS = 20_000;

@@ -10,10 +10,10 @@ import { buildRelease, scratchDirectory } from '../test/lib/builds.mjs';
 import { end, launch, quoll, quollBinary } from '../test/lib/commands.mjs';
 import { freePort, startServer, writeConfig } from '../test/lib/servers.mjs';
 import { eventually, pauseMs } from '../test/lib/waiting.mjs';
-import { record } from './figures.mjs';
-import { DATA } from './fill.mjs';
-import { describeMachine, machineFacts } from './machine.mjs';
-import { ZOOKEEPER_VERSION } from './servers.mjs';
+import { record } from './lib/figures.mjs';
+import { DATA } from './lib/fill.mjs';
+import { describeMachine, machineFacts } from './lib/machine.mjs';
+import { ZOOKEEPER_VERSION } from './lib/servers.mjs';
 
 const CHILDREN = 1_000;
 const LIMIT_MS = 600_000;

@@ -6,10 +6,10 @@ import { parseArgs } from 'node:util';
 import { connect } from '../dist/client.js';
 import { fourLetterWord, projectRoot } from '../test/lib/servers.mjs';
 import { keepWriting, TakeOver } from '../test/lib/take-over.mjs';
-import { record } from './figures.mjs';
-import { describeMachine, machineFacts } from './machine.mjs';
-import { ZOOKEEPER_VERSION } from './servers.mjs';
-import { zooKeeperDirectory } from './zookeeper-directory.mjs';
+import { record } from './lib/figures.mjs';
+import { describeMachine, machineFacts } from './lib/machine.mjs';
+import { ZOOKEEPER_VERSION } from './lib/servers.mjs';
+import { zooKeeperDirectory } from './lib/zookeeper-directory.mjs';
 
 const { values } = parseArgs({
   options: {

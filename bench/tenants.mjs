@@ -3,9 +3,9 @@
 import { parseArgs } from 'node:util';
 import { connect } from 'quoll';
 import { applyPolicy, memberOf } from '../test/tenants/policy.mjs';
-import { record } from './figures.mjs';
-import { formatNumber, median, spread } from './stats.mjs';
-import { openWorkspace } from './workspace.mjs';
+import { record } from './lib/figures.mjs';
+import { formatNumber, median, spread } from './lib/stats.mjs';
+import { openWorkspace } from './lib/workspace.mjs';
 
 const TENANTS = 100;
 const PATHS_EACH = 10;

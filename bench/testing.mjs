@@ -3,7 +3,7 @@
 import { execFileSync } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 import { parseArgs } from 'node:util';
-import { median } from './stats.mjs';
+import { median } from './lib/stats.mjs';
 
 const dist = new URL('../dist/', import.meta.url);
 const { values: options } = parseArgs({

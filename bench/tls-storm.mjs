@@ -11,8 +11,8 @@ import { parseArgs } from 'node:util';
 import { connect } from '../dist/client.js';
 import { quoll } from '../test/lib/commands.mjs';
 import { fourLetterWord, freePort, startServer, writeConfig } from '../test/lib/servers.mjs';
-import { sleep } from './processes.mjs';
-import { quantile } from './stats.mjs';
+import { sleep } from './lib/processes.mjs';
+import { quantile } from './lib/stats.mjs';
 
 const SESSIONS = 20;
 const SESSION_TIMEOUT_MS = 4_000;

@@ -6,12 +6,12 @@ import { join } from 'node:path';
 import { parseArgs, promisify } from 'node:util';
 import { connect } from '../dist/client.js';
 import { freePort, projectRoot, startServer, writeConfig } from '../test/lib/servers.mjs';
-import { record } from './figures.mjs';
-import { compileGenerator, Generator } from './generator.mjs';
-import { environment, sleep } from './processes.mjs';
-import { ZOOKEEPER_VERSION } from './servers.mjs';
-import { formatNumber, median, spread } from './stats.mjs';
-import { untilCompiled } from './warm-up.mjs';
+import { record } from './lib/figures.mjs';
+import { compileGenerator, Generator } from './lib/generator.mjs';
+import { environment, sleep } from './lib/processes.mjs';
+import { ZOOKEEPER_VERSION } from './lib/servers.mjs';
+import { formatNumber, median, spread } from './lib/stats.mjs';
+import { untilCompiled } from './lib/warm-up.mjs';
 
 const CASES = [
   { title: 'reads, 64 × 16', readPercent: 100, goal: 4 },
@@ -29,9 +29,7 @@ const { values: options } = parseArgs({
   },
 });
 const outDir = join(projectRoot, '.tmp/bench');
-const generator = new Generator(
-  compileGenerator(join(projectRoot, 'bench'), outDir, { tls: true }),
-);
+const generator = new Generator(compileGenerator(outDir, { tls: true }));
 const directory = mkdtempSync(join(outDir, 'tls-'));
 const [keyStore, trustStore] = [join(directory, 'client-admin.pem'), join(directory, 'ca.pem')];
 environment.ZKLOAD_PEM = keyStore;
@@ -102,7 +100,7 @@ async function burst({ securePort }) {
     client.onState(({ state }) => state === 'connected' || disconnected.add(client));
   const startedMs = performance.now();
   const running = runNode(
-    'bench/tls-burst.mjs',
+    'bench/lib/tls-burst.mjs',
     securePort,
     options.handshakes,
     keyStore,

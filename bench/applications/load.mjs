@@ -1,5 +1,5 @@
 // Runs a mix at a fixed rate.
-import { sleep } from '../processes.mjs';
+import { sleep } from '../lib/processes.mjs';
 import { clickhouse } from './clickhouse.mjs';
 import { kafka } from './kafka.mjs';
 import { pinot } from './pinot.mjs';

@@ -7,8 +7,8 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { parseArgs } from 'node:util';
 import { killAll } from '../../test/lib/commands.mjs';
-import { OwnServer } from '../servers.mjs';
-import { median } from '../stats.mjs';
+import { OwnServer } from '../lib/servers.mjs';
+import { median } from '../lib/stats.mjs';
 import { directory, packages } from './packages.mjs';
 
 const here = fileURLToPath(new URL('.', import.meta.url));

@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
-import { LTS } from '../lts.mjs';
-import { machineFacts } from '../machine.mjs';
+import { LTS } from '../lib/lts.mjs';
+import { machineFacts } from '../lib/machine.mjs';
 import { parseFigures } from './measure.mjs';
 import { fill, PAGES, SECTIONS, sectionsOf } from './pages.mjs';
 import { PARTS, TIMED_PARTS } from './parts.mjs';

@@ -3,7 +3,7 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { projectRoot } from '../../test/lib/builds.mjs';
 import { launch } from '../../test/lib/commands.mjs';
-import { FIGURES_VARIABLE } from '../figures.mjs';
+import { FIGURES_VARIABLE } from '../lib/figures.mjs';
 import { PARTS } from './parts.mjs';
 import { figuresOf } from './tables.mjs';
 

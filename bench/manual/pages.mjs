@@ -1,6 +1,6 @@
 // What stands between the markers of the README and the manual.
-import { requireLts } from '../lts.mjs';
-import { describeHardware } from '../machine.mjs';
+import { requireLts } from '../lib/lts.mjs';
+import { describeHardware } from '../lib/machine.mjs';
 import { TIMED_PARTS } from './parts.mjs';
 import { PEERS, TABLES, tableText } from './tables.mjs';
 import { TEXTS } from './texts.mjs';

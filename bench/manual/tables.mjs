@@ -1,6 +1,6 @@
 // The tables of the README and the manual, and their Markdown.
-import { ZOOKEEPER_VERSION } from '../servers.mjs';
-import { formatNumber, median } from '../stats.mjs';
+import { ZOOKEEPER_VERSION } from '../lib/servers.mjs';
+import { formatNumber, median } from '../lib/stats.mjs';
 import { ROUND_TRIP_MS } from './parts.mjs';
 import { applicationsNote, headlineNote, heapNote, RANGE_MAX, sitesNote } from './texts.mjs';
 

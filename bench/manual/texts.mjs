@@ -1,9 +1,9 @@
 // The sentences that describe the tables. They are written with the tables, so that a page never
 // describes a method other than that of its figures.
-import { COLLECTOR_SHARE_MAX, HEAP_STEP_MIB } from '../heap.mjs';
-import { describeHardware } from '../machine.mjs';
-import { HEAP_GIB } from '../servers.mjs';
-import { COMPILER_CORES_MAX, SLICE_SECONDS } from '../warm-up.mjs';
+import { COLLECTOR_SHARE_MAX, HEAP_STEP_MIB } from '../lib/heap.mjs';
+import { describeHardware } from '../lib/machine.mjs';
+import { HEAP_GIB } from '../lib/servers.mjs';
+import { COMPILER_CORES_MAX, SLICE_SECONDS } from '../lib/warm-up.mjs';
 import { FAILOVER_WARM_UP_SECONDS, FAILOVERS, SHA_MASK } from './parts.mjs';
 
 /** A cell shows the range of its samples if that exceeds this share of their median. */

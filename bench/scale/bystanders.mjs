@@ -2,7 +2,7 @@
 // thread of their own, so that the work of the other clients does not count as waiting.
 import { once } from 'node:events';
 import { isMainThread, parentPort, Worker, workerData } from 'node:worker_threads';
-import { sleep } from '../processes.mjs';
+import { sleep } from '../lib/processes.mjs';
 import { Client } from './client.mjs';
 
 export const BYSTANDER_PATH = '/bystander';

@@ -1,7 +1,7 @@
 // The rows whose work grows with connections, sessions and watches. See `run-row.mjs` for a plan.
 import { Fields, Flag, OpCode } from '../../test/lib/wire.mjs';
-import { Fleet, requestFrame, writeFrame } from '../fleet.mjs';
-import { create } from '../shapes.mjs';
+import { Fleet, requestFrame, writeFrame } from '../lib/fleet.mjs';
+import { create } from '../lib/shapes.mjs';
 import { SET_WATCHES, watchRequests } from './client.mjs';
 import { count, scaled } from './sizes.mjs';
 import { expectZnodes, writeInMultis } from './znodes.mjs';

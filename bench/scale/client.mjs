@@ -1,6 +1,6 @@
 // A client that keeps its session and its watches when its connection ends.
 import { Connection, Fields, OpCode } from '../../test/lib/wire.mjs';
-import { sleep } from '../processes.mjs';
+import { sleep } from '../lib/processes.mjs';
 
 export const SET_WATCHES = 101;
 /** The longest that the default settings allow. */

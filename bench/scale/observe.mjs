@@ -1,7 +1,7 @@
 // Takes the figures of one step.
 import { readFileSync } from 'node:fs';
-import { cpuSeconds, peakResidentBytes, resetPeak, sleep } from '../processes.mjs';
-import { monotonicMs } from '../snapshots.mjs';
+import { cpuSeconds, peakResidentBytes, resetPeak, sleep } from '../lib/processes.mjs';
+import { monotonicMs } from '../lib/snapshots.mjs';
 import { Bystanders } from './bystanders.mjs';
 import { longestPauses } from './pauses.mjs';
 

@@ -1,8 +1,8 @@
 // Turns the saved results into a Markdown table.
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
-import { describeHardware } from '../machine.mjs';
-import { RESULTS_END, withSection } from '../markdown.mjs';
-import { formatNumber, formatValue } from '../stats.mjs';
+import { describeHardware } from '../lib/machine.mjs';
+import { RESULTS_END, withSection } from '../lib/markdown.mjs';
+import { formatNumber, formatValue } from '../lib/stats.mjs';
 
 export const SERVERS = { quoll: 'Quoll', zookeeper: 'ZooKeeper' };
 const MARKER = '<!-- scale: written by npm run bench:scale -- --report --markdown -->';

@@ -1,7 +1,7 @@
 // An ensemble whose sites are a round trip apart. Clients reach every server without delay.
 import { Ensemble } from '../../test/lib/ensemble.mjs';
 import { eventually } from '../../test/lib/waiting.mjs';
-import { measureGap } from '../failover.mjs';
+import { measureGap } from '../lib/failover.mjs';
 
 const START_MS_MAX = 120_000;
 const POLL_MS = 200;

@@ -2,8 +2,8 @@
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { Connection, Flag, OpCode } from '../../test/lib/wire.mjs';
-import { PING_AFTER_MS } from '../open-loop.mjs';
-import { sleep } from '../processes.mjs';
+import { PING_AFTER_MS } from '../lib/open-loop.mjs';
+import { sleep } from '../lib/processes.mjs';
 
 const SESSION_MS = 30_000;
 /** The operations take turns in this time, between the first ping and the second. */

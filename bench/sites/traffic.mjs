@@ -2,8 +2,8 @@
 import { randomBytes } from 'node:crypto';
 import { eventually } from '../../test/lib/waiting.mjs';
 import { Connection } from '../../test/lib/wire.mjs';
-import { PING_AFTER_MS } from '../open-loop.mjs';
-import { sleep } from '../processes.mjs';
+import { PING_AFTER_MS } from '../lib/open-loop.mjs';
+import { sleep } from '../lib/processes.mjs';
 import { VALUE, write } from './operations.mjs';
 
 const IDLE_SECONDS = 5;

@@ -1,6 +1,6 @@
 // The differences from ZooKeeper that are no faults. Each has a row with its reason, under the same
 // title, in docs/reference/compatibility.md.
-import { median } from '../stats.mjs';
+import { median } from '../lib/stats.mjs';
 
 /** The goals are 5 s for sessions of 30 s, and 3 s for sessions of 18 s. */
 const OUTAGE_SHARE = 1 / 6;

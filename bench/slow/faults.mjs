@@ -1,6 +1,6 @@
 // The rule that says when this build is worse than another, and which runs it still needs.
 import { isTime, RECORDS } from '../../test/slow/lib/records.mjs';
-import { median } from '../stats.mjs';
+import { median } from '../lib/stats.mjs';
 import { acceptedAs, isZooKeeper } from './accepted.mjs';
 
 export const THIS_BUILD = 'quoll';

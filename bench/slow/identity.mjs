@@ -6,7 +6,7 @@ import { buildRelease, projectRoot } from '../../test/lib/builds.mjs';
 import { CURATOR, zookeeperClassPath } from '../../test/lib/jars.mjs';
 import { writeConfig } from '../../test/lib/servers.mjs';
 import { PYTHON } from '../../test/slow/lib/clients.mjs';
-import { describeHardware } from '../machine.mjs';
+import { describeHardware } from '../lib/machine.mjs';
 import { THIS_BUILD } from './faults.mjs';
 import { digestOf } from './store.mjs';
 

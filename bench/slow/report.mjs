@@ -1,6 +1,6 @@
 // The table of a comparison for bench/results.md, and its list of differences.
 import { combine, isTime, RECORDS } from '../../test/slow/lib/records.mjs';
-import { median } from '../stats.mjs';
+import { median } from '../lib/stats.mjs';
 import { recordedSteps } from './faults.mjs';
 
 const START = '<!-- slow: written by node bench/slow.mjs --markdown -->';

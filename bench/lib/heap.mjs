@@ -2,7 +2,7 @@
 // the collector's share of the CPU time. The rate falls by about that share, but on a shared machine
 // it varies too much to show a loss of a tenth.
 import { join } from 'node:path';
-import { projectRoot } from '../test/lib/builds.mjs';
+import { projectRoot } from '../../test/lib/builds.mjs';
 import { collectorSeconds, compilerSeconds } from './jvm-threads.mjs';
 import { cpuSeconds } from './processes.mjs';
 import { HEAP_GIB, OwnServer } from './servers.mjs';

@@ -1,5 +1,5 @@
 // How long a change takes to reach its watchers: from sending a write until the last has its event.
-import { Fields, OpCode } from '../test/lib/wire.mjs';
+import { Fields, OpCode } from '../../test/lib/wire.mjs';
 import { Fleet, requestFrame, writeFrame } from './fleet.mjs';
 import { create } from './shapes.mjs';
 import { formatValue, median } from './stats.mjs';

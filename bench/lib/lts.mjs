@@ -1,7 +1,7 @@
 // The published figures are measured on the Node.js LTS that the container image uses.
 import { readFileSync } from 'node:fs';
 
-const dockerfile = readFileSync(new URL('../deploy/docker/Dockerfile', import.meta.url), 'utf8');
+const dockerfile = readFileSync(new URL('../../deploy/docker/Dockerfile', import.meta.url), 'utf8');
 
 export const LTS = /^ARG NODE_IMAGE=node:(\d+)/m.exec(dockerfile)[1];
 

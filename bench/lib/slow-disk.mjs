@@ -1,6 +1,6 @@
 // Write latency on a disk that takes 2 ms longer for each sync, as a network volume does. With a
 // good group commit, many clients wait hardly longer than one.
-import { compileShim } from '../test/disk/lib/device.mjs';
+import { compileShim } from '../../test/disk/lib/device.mjs';
 import { environment } from './processes.mjs';
 import { formatValue } from './stats.mjs';
 

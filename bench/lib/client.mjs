@@ -1,5 +1,5 @@
 // Finds the moment at which a starting server first answers a read.
-import { Connection, Fields, OpCode } from '../test/lib/wire.mjs';
+import { Connection, Fields, OpCode } from '../../test/lib/wire.mjs';
 import { sleep } from './processes.mjs';
 
 /** Refused attempts each millisecond made a start of 200 ms take 30 ms more. */

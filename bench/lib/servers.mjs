@@ -2,9 +2,9 @@
 // get a configuration file with the same content; only ports and data directory differ.
 import { existsSync, mkdirSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { end } from '../test/lib/commands.mjs';
-import { zookeeperClassPath } from '../test/lib/jars.mjs';
-import { fourLetterWord, freePort, startServer, writeConfig } from '../test/lib/servers.mjs';
+import { end } from '../../test/lib/commands.mjs';
+import { zookeeperClassPath } from '../../test/lib/jars.mjs';
+import { fourLetterWord, freePort, startServer, writeConfig } from '../../test/lib/servers.mjs';
 import { untilAnswered } from './client.mjs';
 import { environment } from './processes.mjs';
 

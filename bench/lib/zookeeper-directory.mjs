@@ -1,8 +1,8 @@
 // Generates ZooKeeper data directories without a JVM, and keeps them in .tmp for later runs.
 import assert from 'node:assert/strict';
 import { appendFileSync, existsSync, mkdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
-import { projectRoot } from '../test/lib/servers.mjs';
-import { bundle } from '../tools/bundle-sim.mjs';
+import { projectRoot } from '../../test/lib/servers.mjs';
+import { bundle } from '../../tools/bundle-sim.mjs';
 import { DATA } from './fill.mjs';
 
 /** Returns a dataDir with one snapshot of at least `znodes`, and no log. */

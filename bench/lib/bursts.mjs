@@ -1,6 +1,6 @@
 // Measures a burst of `shapes.mjs`: the server's CPU time and memory growth, and the longest stall
 // of a session that only pings.
-import { Fields, OpCode } from '../test/lib/wire.mjs';
+import { Fields, OpCode } from '../../test/lib/wire.mjs';
 import { Fleet, requestFrame, writeFrame } from './fleet.mjs';
 import { parseResult } from './generator.mjs';
 import {

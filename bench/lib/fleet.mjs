@@ -1,7 +1,7 @@
 // Thousands of sessions in one process. They share one read buffer and decode only reply headers,
 // so that the clients take little CPU time from the server.
 import { connect } from 'node:net';
-import { encodeWrite, Fields, OpCode, writeType } from '../test/lib/wire.mjs';
+import { encodeWrite, Fields, OpCode, writeType } from '../../test/lib/wire.mjs';
 
 /** Length, xid, zxid and error code. */
 const HEADER_BYTES = 20;

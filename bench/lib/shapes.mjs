@@ -1,6 +1,6 @@
 // Bursts of work from real deployments. Each shape sets up its znodes and sessions under `root`,
 // and returns the `work` to measure and a `cleanUp` for what closing the sessions does not remove.
-import { Fields, Flag, OpCode } from '../test/lib/wire.mjs';
+import { Fields, Flag, OpCode } from '../../test/lib/wire.mjs';
 import { requestFrame, writeFrame } from './fleet.mjs';
 
 const GET_CHILDREN = 8;

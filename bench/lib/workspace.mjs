@@ -1,8 +1,8 @@
 // What a benchmark of one standalone server needs.
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { projectRoot, scratchDirectory } from '../test/lib/builds.mjs';
-import { killAll } from '../test/lib/commands.mjs';
+import { projectRoot, scratchDirectory } from '../../test/lib/builds.mjs';
+import { killAll } from '../../test/lib/commands.mjs';
 import { compileGenerator, Generator } from './generator.mjs';
 import { OwnServer } from './servers.mjs';
 
@@ -14,7 +14,7 @@ export function openWorkspace(name) {
     rmSync(directory, { recursive: true, force: true });
   });
   for (const signal of ['SIGINT', 'SIGTERM']) process.on(signal, () => process.exit(130));
-  const binary = compileGenerator(join(projectRoot, 'bench'), join(projectRoot, '.tmp/bench'));
+  const binary = compileGenerator(join(projectRoot, '.tmp/bench'));
   const server = new OwnServer('quoll', projectRoot, directory);
   return { server, generator: new Generator(binary) };
 }

@@ -127,15 +127,15 @@ async function startFloor(name, count, workDir, start) {
 }
 
 /** What answers in the same frames, and does less than any server could. */
-function startFloors({ options, benchDir, workDir }, { echo, loggedEcho, replicatedEcho }) {
+function startFloors({ options, workDir }, { echo, loggedEcho, replicatedEcho }) {
   const begin = (name, start) => startFloor(name, options.servers, workDir, start);
   const alone = (frames, log) => (files) =>
-    Promise.all(files.map((file) => startEcho(benchDir, [frames], log ? file : null)));
+    Promise.all(files.map((file) => startEcho([frames], log ? file : null)));
   return Promise.all([
     ...(echo ? [begin('echo', alone(echo, false))] : []),
     ...(loggedEcho ? [begin('loggedEcho', alone(loggedEcho, true))] : []),
     ...(replicatedEcho
-      ? [begin('replicatedEcho', (files) => startReplicatedEcho(benchDir, replicatedEcho, files))]
+      ? [begin('replicatedEcho', (files) => startReplicatedEcho(replicatedEcho, files))]
       : []),
   ]);
 }

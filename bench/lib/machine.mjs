@@ -2,7 +2,7 @@
 
 import { execFileSync } from 'node:child_process';
 import os from 'node:os';
-import { waitFor } from '../test/lib/waiting.mjs';
+import { waitFor } from '../../test/lib/waiting.mjs';
 
 /** From here on others take so much of the machine that figures say little, or nothing. */
 const BUSY_SHARE_WARN = 0.25;

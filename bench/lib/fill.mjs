@@ -1,6 +1,6 @@
 // Fills a server with a large tree.
 import assert from 'node:assert/strict';
-import { Connection } from '../test/lib/wire.mjs';
+import { Connection } from '../../test/lib/wire.mjs';
 
 const CHILDREN = 1000;
 export const DATA = 'x'.repeat(100);

@@ -1,7 +1,7 @@
 // An ensemble of `test/lib` that the benchmarks can use in place of one server of `servers.mjs`.
 import { rmSync } from 'node:fs';
-import { Ensemble } from '../test/lib/ensemble.mjs';
-import { eventually } from '../test/lib/waiting.mjs';
+import { Ensemble } from '../../test/lib/ensemble.mjs';
+import { eventually } from '../../test/lib/waiting.mjs';
 import { untilAnswered } from './client.mjs';
 import { Program } from './servers.mjs';
 

@@ -1,5 +1,5 @@
 // The sweep: throughput as one parameter of the load grows. No point may be slower than the peer.
-import { lineChart, logTicks } from '../tools/plots/chart.mjs';
+import { lineChart, logTicks } from '../../tools/plots/chart.mjs';
 import { formatNumber } from './stats.mjs';
 
 const VALUE_BYTES = [100, 1000, 10_000, 100_000, 1_000_000];

@@ -2,7 +2,7 @@
 // other, and the start of Node itself.
 import { closeSync, constants, fsyncSync, openSync, rmSync, writeSync } from 'node:fs';
 import { join } from 'node:path';
-import { end, launch } from '../test/lib/commands.mjs';
+import { end, launch } from '../../test/lib/commands.mjs';
 import { measured } from './processes.mjs';
 import { quantile } from './stats.mjs';
 
@@ -14,8 +14,11 @@ function sizesOf({ requestBytes, replyBytes }) {
   return `${requestBytes}:${replyBytes}`;
 }
 
-async function startEchoServer(benchDir, program, args) {
-  const child = launch([process.execPath, join(benchDir, program), ...args.map(String)], measured);
+async function startEchoServer(program, args) {
+  const child = launch(
+    [process.execPath, join(import.meta.dirname, program), ...args.map(String)],
+    measured,
+  );
   const line = await new Promise((resolve) => child.stdout.once('data', resolve));
   return { pid: child.pid, ports: JSON.parse(line.toString()), stop: () => end(child) };
 }
@@ -24,24 +27,17 @@ async function startEchoServer(benchDir, program, args) {
  * Starts an echo server for pairs of frame sizes; `ports` in the order of the pairs. With a file it
  * answers only once what it received is synced there.
  */
-export function startEcho(benchDir, pairs, logFile = null) {
+export function startEcho(pairs, logFile = null) {
   const log = logFile === null ? [] : ['--log', logFile];
-  return startEchoServer(benchDir, 'echo-server.mjs', [...log, ...pairs.map(sizesOf)]);
+  return startEchoServer('echo-server.mjs', [...log, ...pairs.map(sizesOf)]);
 }
 
 /** Starts servers that replicate what they receive before they answer; the leader comes last. */
-export async function startReplicatedEcho(benchDir, frames, logFiles) {
+export async function startReplicatedEcho(frames, logFiles) {
   const [first, ...others] = logFiles;
-  const leader = await startEchoServer(benchDir, 'replicated-echo-server.mjs', [
-    first,
-    sizesOf(frames),
-  ]);
+  const leader = await startEchoServer('replicated-echo-server.mjs', [first, sizesOf(frames)]);
   const follow = (file) =>
-    startEchoServer(benchDir, 'replicated-echo-server.mjs', [
-      file,
-      sizesOf(frames),
-      leader.ports[1],
-    ]);
+    startEchoServer('replicated-echo-server.mjs', [file, sizesOf(frames), leader.ports[1]]);
   return [...(await Promise.all(others.map(follow))), leader];
 }
 

@@ -2,7 +2,7 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { Ensemble } from '../test/lib/ensemble.mjs';
+import { Ensemble } from '../../test/lib/ensemble.mjs';
 import { casesFor } from './cases.mjs';
 import { longestGapMs } from './failover.mjs';
 import { parseResult } from './generator.mjs';

@@ -4,7 +4,7 @@ import { fork } from 'node:child_process';
 import { once } from 'node:events';
 import { connect } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { encodeWrite, Fields, OpCode, readFrames } from '../test/lib/wire.mjs';
+import { encodeWrite, Fields, OpCode, readFrames } from '../../test/lib/wire.mjs';
 
 const TIMEOUT_MS = 30_000;
 export const PING_AFTER_MS = TIMEOUT_MS / 3;

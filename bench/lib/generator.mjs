@@ -3,7 +3,7 @@ import { spawnSync } from 'node:child_process';
 import { mkdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { text as readText } from 'node:stream/consumers';
-import { launch } from '../test/lib/commands.mjs';
+import { launch } from '../../test/lib/commands.mjs';
 import { measured } from './processes.mjs';
 import { kernelShare } from './stats.mjs';
 
@@ -14,17 +14,17 @@ function modifiedMs(file) {
 }
 
 /** Returns the path of the compiled generator. */
-export function compileGenerator(benchDir, outDir, { tls = false } = {}) {
+export function compileGenerator(outDir, { tls = false } = {}) {
   mkdirSync(outDir, { recursive: true });
   const binary = join(outDir, tls ? 'zkload-tls' : 'zkload');
-  const newest = Math.max(...SOURCES.map((name) => modifiedMs(join(benchDir, name))));
+  const newest = Math.max(...SOURCES.map((name) => modifiedMs(join(import.meta.dirname, name))));
   if (modifiedMs(binary) > newest) return binary;
-  const args = ['-O2', '-Wall', '-Wextra', '-o', binary, join(benchDir, 'zkload.c')];
+  const args = ['-O2', '-Wall', '-Wextra', '-o', binary, join(import.meta.dirname, 'zkload.c')];
   if (tls) args.push('-DZKLOAD_TLS', '-lssl', '-lcrypto');
   const { error, status } = spawnSync('cc', args, { stdio: 'inherit' });
   if (error?.code === 'ENOENT')
     throw new Error('No C compiler: the load generator needs cc (on Debian: apt install gcc).');
-  if (error ?? status !== 0) throw new Error('cc could not compile bench/zkload.c');
+  if (error ?? status !== 0) throw new Error('cc could not compile bench/lib/zkload.c');
   return binary;
 }
 

@@ -2,7 +2,7 @@
 // back with them. Only one server runs at a time.
 import { execFileSync } from 'node:child_process';
 import { renameSync, rmSync } from 'node:fs';
-import { fourLetterWord } from '../test/lib/servers.mjs';
+import { fourLetterWord } from '../../test/lib/servers.mjs';
 import { ROWS } from './cases.mjs';
 import { nodeStartMs } from './floors.mjs';
 import { measureDelay, measureDelayFloor } from './loopdelay.mjs';
@@ -113,7 +113,7 @@ function noteLoopDelay(bench, row, server, stalls) {
 }
 
 async function measureMillion(bench, testCase) {
-  const { generator, options, workDir, benchDir } = bench;
+  const { generator, options, workDir } = bench;
   const rowOf = (key) => newRow(bench, testCase, key);
   const rows = { resident: rowOf('resident'), peak: rowOf('peak') };
   rows.delaySnapshot = rowOf('delaySnapshot');
@@ -142,7 +142,7 @@ async function measureMillion(bench, testCase) {
     }
     await server.stop('SIGKILL');
   }
-  const floor = await measureDelayFloor(generator, benchDir, workDir, options.seconds);
+  const floor = await measureDelayFloor(generator, workDir, options.seconds);
   rows.delay.floors.echo = [floor.p999Ms];
   rows.delay.details.echo = floor;
   return Object.values(rows);

@@ -73,8 +73,8 @@ export async function measureDelay(generator, server, keys, workDir, snapshots, 
 }
 
 /** The same pings to an echo under the same load: what the scheduler and Node's `net` account for. */
-export async function measureDelayFloor(generator, benchDir, workDir, seconds) {
-  const echo = await startEcho(benchDir, [READ_FRAMES, PING_FRAMES]);
+export async function measureDelayFloor(generator, workDir, seconds) {
+  const echo = await startEcho([READ_FRAMES, PING_FRAMES]);
   const [load, ping] = echo.ports.map((port) => `127.0.0.1:${port}`);
   const deadline = performance.now() + seconds * 1000;
   const addresses = { load, ping, pingArgs: ['-E'] };

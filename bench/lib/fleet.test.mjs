@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { Fields } from '../test/lib/wire.mjs';
+import { Fields } from '../../test/lib/wire.mjs';
 import { replyScanner } from './fleet.mjs';
 
 const reply = (xid, err, bytes) =>

@@ -1,6 +1,6 @@
 // A client that keeps its session: when its connection ends or an answer fails to come, it goes to
 // the next server at once, with no back-off, and asks again.
-import { Connection, Flag } from '../test/lib/wire.mjs';
+import { Connection, Flag } from '../../test/lib/wire.mjs';
 import { sleep } from './processes.mjs';
 
 const CONNECT_TIMEOUT_MS = 1000;
