@@ -98,7 +98,9 @@ const DETAILS: Entries = Object.assign({}, ...Object.values(ENTRIES));
 export function problemsNamed(name: string): Problem[] {
   const pasted = entryOfPasted(name);
   // A server's own log line may quote an error such as ECONNREFUSED, which clients print too.
-  const logged = PROBLEMS.filter(({ logs }) => logs.some((one) => name.includes(one)));
+  // A message of one word, such as `configuration`, also occurs in clients' errors.
+  const isQuoted = (message: string): boolean => message.includes(' ') && name.includes(message);
+  const logged = PROBLEMS.filter(({ logs }) => logs.some(isQuoted));
   if (pasted !== undefined && logged.length > 0) return logged;
   const keys = [keyOf(name), keyOf(pasted ?? ''), ...keysOf(name)];
   const matches = keys.map((wanted) =>
