@@ -21,7 +21,8 @@ const releaseJobs = parseJobs(read('.ci/release.jobs'));
 const longJobs = parseJobs(read('.ci/long.jobs'));
 
 const USES_NODE_TEST = /^import .*'(node:test|[./]*lib\/(testing|report)\.mjs)';$/m;
-const suites = files.filter((path) => USES_NODE_TEST.test(read(path)));
+// bench/run.mjs imports another lib/report.mjs.
+const suites = files.filter((path) => path !== 'bench/run.mjs' && USES_NODE_TEST.test(read(path)));
 const vitestFiles = files.filter((path) => /\.test\.\w+$/.test(path) && !suites.includes(path));
 
 /** The Vitest projects of a command that has no filter for files. */
