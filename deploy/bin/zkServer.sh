@@ -136,6 +136,26 @@ open_pid_file() {
   fi
 }
 
+# Opens descriptor 48 for appending. Root follows only its own links, because the service's user
+# can often write to the log directory.
+open_output() {
+  if [[ $EUID != 0 || -n $(find "$1" -prune -user 0 ! -type f ! -type d 2>/dev/null) ]]; then
+    exec 48>>"$1"
+    return
+  fi
+  if [[ -n $(find "$1" -prune \( -type l -o -type p -o -type f -links +1 \) 2>/dev/null) ]]; then
+    echo "warning: replacing $1 with a new file, because another user may have redirected it" >&2
+    rm -f "$1" || return
+  fi
+  [[ -e $1 ]] || (set -C && : >"$1") || return
+  if [[ -d /proc/self/fd ]]; then
+    # A link may have appeared since the check, so this verifies an open file and reopens that one.
+    { [[ $(stat -c %d:%i:%h "$1") == "$(stat -L -c %d:%i:1 /proc/self/fd/0)" ]] && exec 48>>/proc/self/fd/0; } <"$1"
+  else
+    exec 48>>"$1"
+  fi
+}
+
 start() {
   local pid log_dir=${ZOO_LOG_DIR:-$(default_log_dir)}
   local output="$log_dir/zookeeper-$USER-server-$HOSTNAME.out"
@@ -149,7 +169,7 @@ start() {
   if [[ -n $ZOO_DATADIR_AUTOCREATE_DISABLE && ! -d $data_dir ]]; then
     start_failed "data directory $data_dir does not exist"
   fi
-  { mkdir -p "$log_dir" "$(dirname "$pid_file")" && : >>"$output" && open_pid_file; } ||
+  { mkdir -p "$log_dir" "$(dirname "$pid_file")" && open_output "$output" && open_pid_file; } ||
     start_failed 'set ZOO_LOG_DIR and ZOOPIDFILE to writable paths'
   # The owner of dataDir must be able to start the server after root has.
   if [[ $EUID == 0 && $pid_file == "$data_dir"/* ]]; then
@@ -158,7 +178,7 @@ start() {
   # Job control gives the server its own process group, which Ctrl-C in the caller does not reach.
   # Unlike Java, Node.js does not keep ignoring SIGINT in the background.
   set -m
-  nohup "${serve[@]}" >>"$output" 2>&1 </dev/null 47>&- &
+  nohup "${serve[@]}" >&48 2>&1 </dev/null 47>&- 48>&- &
   set +m
   printf %s $! >&47
   sleep 1

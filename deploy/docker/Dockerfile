@@ -9,8 +9,7 @@ COPY tsconfig.json ./
 COPY src src
 COPY tools tools
 RUN node tools/build.mjs && npm prune --omit=dev --ignore-scripts
-# node.sh passes this flag, which a NODE_IMAGE before 22.14 lacks.
-RUN if node --disable-sigusr1 -e 0; then sed -i '1s,env node$,env /opt/quoll/docker/node.sh,' dist/quoll.cjs; fi
+RUN sed -i '1s,env node$,env /opt/quoll/docker/node.sh,' dist/quoll.cjs
 
 FROM ${NODE_IMAGE} AS runtime
 LABEL org.opencontainers.image.title="Quoll" org.opencontainers.image.version="0.9.0"
@@ -38,6 +37,8 @@ COPY --from=build /opt/quoll/dist dist
 COPY package.json LICENSE ./
 COPY deploy/bin bin
 COPY deploy/docker/*.sh docker/
+# A NODE_IMAGE before 22.14 lacks this flag.
+RUN node --disable-sigusr1 -e 0 || sed -i 's/ --disable-sigusr1//' docker/node.sh
 ENV PATH=/opt/quoll/bin:$PATH ZOO_CONF_DIR=/conf ZOO_DATA_DIR=/data ZOO_DATA_LOG_DIR=/datalog ZOO_LOG_DIR=/logs
 VOLUME ["/data", "/datalog"]
 EXPOSE 2181 2888 3888 3888/udp 8080

@@ -92,11 +92,12 @@ starts_server() {
   case ${1##*/} in
     zkServer.sh) [[ " ${*:2} " =~ \ (start|start-foreground|restart)\  ]] ;;
     quoll) [[ $2 == serve ]] ;;
+    node.sh) [[ $3 == serve ]] ;;
     *) return 1 ;;
   esac
 }
 
-# zkServer.sh and zkCli.sh pass this when root runs them in the drop-in image.
+# zkServer.sh, zkCli.sh and "quoll serve" pass this when root runs them in the drop-in image.
 if [[ $1 == --as-server ]]; then
   shift
   if starts_server "$@"; then (translate_variables; give_directories_to_server); fi

@@ -160,6 +160,12 @@ test("drop-in changes only root's files, follows no link, and gives up root", as
   assert.deepEqual(owners(), [1000, 1000, 1001, 0, 0, 0]);
 });
 
+test('drop-in gives up root for a server that a shell starts', async () => {
+  const service = new Service({ image: DROP_IN_IMAGE, volumes: { '/data': 'bind' } });
+  const script = `quoll serve /conf/zoo.cfg & cub zk-ready localhost:2181 60 && cat /proc/$!/status`;
+  assert.match(await service.run('sh', '-c', script), /^Uid:(\t1000){4}$/m);
+});
+
 test('drop-in tolerates a refused chown, but never serves as root', async () => {
   const options = { image: DROP_IN_IMAGE, volumes: { '/data': 'bind' } };
   const confined = new Service({ ...options, flags: ['--cap-drop=ALL'] });

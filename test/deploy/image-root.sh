@@ -16,7 +16,8 @@ printf '%s\n' root:x:0:0::/: quoll:x:1000:1000::/: zookeeper:x:1001:1001::/: >et
 install -d -m 1777 tmp
 install -d -o 1000 -g 0 -m 0770 conf data datalog logs bitnami/zookeeper/data var/lib/zookeeper/{data,log}
 cp -r "$2"/{bin,docker} opt/quoll
-printf '#!/bin/sh\necho "$1 as $(id -u)"\n' >opt/quoll/bin/quoll
+printf '#!/bin/sh\necho "$3 as $(id -u)"\n' >opt/quoll/bin/node
+echo '#!/usr/bin/env /opt/quoll/docker/node.sh' >opt/quoll/bin/quoll
 chmod -R 755 opt/quoll
 
 volume() { for point; do mount -t tmpfs -o mode=755 tmpfs "$point"; done; }

@@ -34,10 +34,34 @@ export async function wrappedStart() {
     ['/bitnami/zookeeper/data', bitnami],
     ['/var/lib/zookeeper/{data,log}', { ZOOKEEPER_CLIENT_PORT: '2181', ZOOKEEPER_SERVER_ID: '2' }],
   ]) {
-    const script = `volume /conf ${data}; echo secret >/password
-      entrypoint.sh sh -c 'zkServer.sh start-foreground'; find /conf ${data} ! -uid 1000`;
-    assert.equal(await inImage(script, env), 'serve as 1000');
+    for (const command of ['zkServer.sh start-foreground', 'quoll serve /conf/zoo.cfg']) {
+      const script = `volume /conf ${data}; echo secret >/password
+        entrypoint.sh sh -c '${command}'; find /conf ${data} ! -uid 1000`;
+      assert.equal(await inImage(script, env), 'serve as 1000');
+    }
   }
+  assert.equal(await inImage('quoll get serve'), 'get as 0');
+  assert.equal(await inImage('quoll serve', { QUOLL_IMAGE: 'default' }), 'serve as 0');
+}
+
+export async function linkedOutput() {
+  const out = '/logs/zookeeper-root-server-host.out';
+  const env = { QUOLL_IMAGE: 'default', USER: 'root', HOSTNAME: 'host', ZOOPIDFILE: '/pid' };
+  const cases = [
+    [`as 1000 ln -s /mnt/file ${out}`, 'old', 'new'],
+    [`as 1000 ln -s /mnt/missing ${out}`, 'old', 'new'],
+    [`ln /mnt/file ${out}`, 'old', 'new'],
+    [`ln -s /mnt/file ${out}`, 'old new', 'old new'],
+    [`cp /mnt/file ${out}`, 'old', 'old new'],
+    [`as 1000 cp /mnt/file ${out}`, 'old', 'old new'],
+  ];
+  const check = async ([prepare, elsewhere, logged]) => {
+    const script = `echo old >/mnt/file; : >/conf/zoo.cfg; mkfifo /logged; ${prepare}
+      echo '[ "$3" != serve ] || { echo new; : >/logged; sleep 600; }; echo' >/opt/quoll/bin/node
+      zkServer.sh start >&2; cat /logged; cat /mnt/* | xargs; xargs <${out}`;
+    assert.equal(await inImage(script, env), `${elsewhere}\n${logged}`, prepare);
+  };
+  await Promise.all(cases.map(check));
 }
 
 export async function untrustedConfig() {

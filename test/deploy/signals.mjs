@@ -10,7 +10,7 @@ import { deployPath, scratch } from './programs.mjs';
 export async function signals() {
   const dockerfile = readFileSync(deployPath('docker/Dockerfile'), 'utf8');
   const [, major] = /^ARG NODE_IMAGE=node:(\d+)/m.exec(dockerfile);
-  const [, step] = /^RUN (.*--disable-sigusr1.*)/m.exec(dockerfile);
+  const [, step] = /^RUN (sed .*)/m.exec(dockerfile);
   const env = { ...process.env, PATH: `${projectRoot}/.tmp/node-${major}/bin:${process.env.PATH}` };
   const root = `${scratch}/signals`;
   const prepare = `mkdir "$1"; cp -r dist "$1"; cd "$1"; ${step.replace('/opt/quoll', `${projectRoot}/deploy`)}`;
