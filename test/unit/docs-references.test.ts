@@ -40,11 +40,34 @@ function anchorsOf(page: string): string[] {
   );
 }
 
-/** A page's local links, relative to the repository root. */
-function linksOf(page: string): string[] {
-  return captures(proseOf(page).replace(/`[^`\n]*`/g, ''), /\]\(([^)\s:]+)\)/g).map((link) =>
-    link.startsWith('#') ? page + link : posix.join(dirname(page), link),
+/** A page's local links. Their text has no code, and their target is relative to the repository root. */
+function labelledLinksOf(page: string): { text: string; target: string }[] {
+  const prose = proseOf(page).replace(/`[^`\n]*`/g, '');
+  return [...prose.matchAll(/(?:\[([^[\]]*))?\]\(([^)\s:]+)\)/g)].map(
+    ([, text = '', link = '']) => ({
+      text,
+      target: link.startsWith('#') ? page + link : posix.join(dirname(page), link),
+    }),
   );
+}
+
+const linksOf = (page: string) => labelledLinksOf(page).map(({ target }) => target);
+
+/** The section that a link leads to, with its subsections. Without an anchor, the whole file. */
+function textAt(target: string): string {
+  const [path = '', anchor] = target.split('#');
+  const prose = proseOf(path);
+  if (anchor === undefined) return prose;
+  const [heading, ...later] = [...prose.matchAll(/^#+ /gm)].slice(anchorsOf(path).indexOf(anchor));
+  const next = later.find(([marks]) => marks.length <= (heading?.[0].length ?? 0));
+  return prose.slice(heading?.index, next?.index);
+}
+
+/** Each number that is not part of a name such as `arm64`, with its unit and without commas. */
+function figuresIn(text: string): string[] {
+  const figure =
+    /(?<![\w.-])(\d+(?:[./]\d+)*(?: (?:%|(?:[µm]?s|[kKMG]i?B|minutes|hours|days)\b))?)/g;
+  return captures(text.replace(/,(?=\d{3})/g, ''), figure);
 }
 
 function resolves(target: string): boolean {
@@ -60,6 +83,20 @@ function brokenReferences(paths: string[], find: (path: string) => string[], isV
 
 it('links and anchors in Markdown files resolve', () => {
   expect(brokenReferences(pages, linksOf)).toEqual([]);
+});
+
+it('each figure in the text of a link occurs at its target', () => {
+  // The changelog gives the figures of earlier versions.
+  const current = pages.filter((page) => page !== 'CHANGELOG.md');
+  const claimsOf = (page: string) =>
+    labelledLinksOf(page).flatMap(({ text, target }) =>
+      figuresIn(text).map((figure) => `${figure} at ${target}`),
+    );
+  const occurs = (claim: string) => {
+    const [figure = '', target = ''] = claim.split(' at ');
+    return figuresIn(textAt(target)).includes(figure);
+  };
+  expect(brokenReferences(current, claimsOf, occurs)).toEqual([]);
 });
 
 it('manual pages named in source files and READMEs exist', () => {
