@@ -119,7 +119,12 @@ export interface Disk {
    * directory. True if it does not exist. May create and remove a temporary file in a directory.
    */
   isWritable(path: string): Promise<boolean>;
-  /** Whether this process's user owns the directory. Absent on a disk without users. */
+  /** Creates a private directory whose path is `prefix` and a random suffix, and returns that. */
+  makeTemporaryDirectory?(prefix: string): Promise<string>;
+  /**
+   * Whether this process's user owns the directory. A link counts only if that user or root owns
+   * it. Absent on a disk without users.
+   */
   isOwnDirectory?(path: string): Promise<boolean>;
   /** ELOCKED, with a message that names the holder, while another process has it. */
   lock(directory: string): Promise<DirectoryLock>;

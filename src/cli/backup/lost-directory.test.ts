@@ -1,5 +1,16 @@
 import { execSync } from 'node:child_process';
-import { chmodSync, chownSync, closeSync, mkdirSync, openSync, renameSync, rmSync } from 'node:fs';
+import {
+  chmodSync,
+  chownSync,
+  closeSync,
+  lchownSync,
+  lstatSync,
+  mkdirSync,
+  openSync,
+  renameSync,
+  rmSync,
+  symlinkSync,
+} from 'node:fs';
 import { resolve } from 'node:path';
 import { beforeEach, expect, it, onTestFinished } from 'vitest';
 import { skipOnWindows } from '../../base/testing/platform.test-helper.ts';
@@ -38,7 +49,7 @@ it('a failed backup prints the command that saves the data, also without hlth', 
   expect(listed.out).toContain('precious');
 });
 
-it("another user's directory takes no last snapshot", async ({ skip }) => {
+it("another user's directory or link takes no last snapshot", async ({ skip }) => {
   skip(process.geteuid?.() !== 0, 'only root can change an owner');
   const dataDir = newDirectory();
   onTestFinished(() => rmSync(dataDir, { recursive: true }));
@@ -52,6 +63,11 @@ it("another user's directory takes no last snapshot", async ({ skip }) => {
     chownSync(path, 0, 0);
     expect(await storage.neededFiles.lastSnapshot.inspect()).toBe('new');
   }
+  renameSync(`${dataDir}/quoll`, `${dataDir}/elsewhere`);
+  symlinkSync('elsewhere', `${dataDir}/quoll`);
+  expect(await storage.neededFiles.lastSnapshot.inspect()).toBe('new');
+  lchownSync(`${dataDir}/quoll`, 1_234, 1_234);
+  expect(await storage.neededFiles.lastSnapshot.inspect()).toBe('missing');
 });
 
 it('the printed command works after root has recreated dataDir', async ({ skip }) => {
@@ -123,4 +139,32 @@ it('the printed command works if dataDir is deleted but still mounted', async ({
   const into = ['--into', `${run.directory}/restored`];
   const restored = await runWithStdio(['restore', file, ...into, '--json']);
   expect(JSON.parse(restored.out)).toMatchObject({ zxid });
+});
+
+it('the directory in /var/tmp is private before its name is known', async ({ skip }) => {
+  skip(process.platform !== 'linux', 'it needs /proc');
+  const onHost = newDirectory();
+  const fd = openSync(onHost, 'r');
+  onTestFinished(() => closeSync(fd));
+  const { storage } = await recover(new NodeDisk(), { dataDir: `/proc/${process.pid}/fd/${fd}` });
+  onTestFinished(() => storage.close());
+  rmSync(onHost, { recursive: true, maxRetries: 5 });
+  const { lastSnapshot } = storage.neededFiles;
+  const fallback = async () => {
+    expect(await lastSnapshot.inspect()).toBe('missing');
+    const own = lastSnapshot.fallback?.own ?? expect.fail();
+    onTestFinished(() => rmSync(own, { recursive: true, force: true }));
+    expect(lstatSync(own).mode & 0o777).toBe(0o700);
+    return own;
+  };
+  const first = await fallback();
+  expect(await fallback()).toBe(first);
+
+  // After a cleaner has removed it, anyone can use the name.
+  const elsewhere = newDirectory();
+  onTestFinished(() => rmSync(elsewhere, { recursive: true }));
+  mkdirSync(`${elsewhere}/snapshots`);
+  rmSync(first, { recursive: true });
+  symlinkSync(elsewhere, first);
+  expect(await fallback()).not.toBe(first);
 });

@@ -103,8 +103,11 @@ export class LastSnapshotSaver {
       if (this.retryAtMs === null) return 'wait until it has saved its data';
       return `fix the error in its log, such as a full disk, so that it can write to ${paths.snapshots}`;
     }
+    if (place === 'occupied' && this.options.file.fallback !== null)
+      return `move the other files out of ${paths.own} in its container`;
     // `install` also changes the owner and mode of a directory that exists.
-    const directories = [paths.own, paths.snapshots];
+    const { fallback } = this.options.file;
+    const directories = fallback === null ? [paths.own, paths.snapshots] : [paths.snapshots];
     if (place === 'no-data-dir') directories.unshift(paths.dataDir);
     // A number, because the purge of a package also deletes its user.
     const { userId } = this.options.io;
@@ -113,7 +116,7 @@ export class LastSnapshotSaver {
         ? `create the directory ${paths.snapshots}`
         : `run "install -d -m 700 -o ${userId} ${directories.map(shellWord).join(' ')}"`;
     const clear = place === 'occupied' ? `move ${paths.own}, which has other files, away and ` : '';
-    const where = this.options.file.fallback === null ? 'on its machine' : 'in its container';
+    const where = fallback === null ? 'on its machine' : 'in its container';
     return `${clear}${create} ${where}, so that it saves its data there`;
   }
 }

@@ -28,6 +28,8 @@ type Directories = Pick<StoragePaths, 'own' | 'snapshots'>;
 
 /** Recovery ignores such a name. It would take a log that ends before the snapshot for corrupt. */
 const UNLISTED_PREFIX = 'last-';
+/** The chart's pods can write to the first. A read-only container may have only the last. */
+const TEMPORARY_PARENTS = ['/var/tmp', '/tmp', '/dev/shm'];
 
 /** The snapshot in which detached storage saves the server's memory for `quoll restore`. */
 export class LastSnapshotFile {
@@ -38,6 +40,7 @@ export class LastSnapshotFile {
    * whose host has removed it. Nothing can be created in such a directory, or mounted on it.
    */
   fallback: Directories | null = null;
+  private temporary: { readonly path: string; readonly id: string | null } | null = null;
   private readonly parts: StorageParts;
   private readonly originalId: string | null;
   private readonly snapshots: Snapshots;
@@ -123,9 +126,28 @@ export class LastSnapshotFile {
     const { plainDisk, paths } = this.parts;
     const status = withFile(plainDisk, paths.dataDir, async (directory) => directory.status?.());
     if (!(await status.catch(() => null))?.isUnlinked) return null;
-    // The chart's pods can write to /var/tmp, but not to /tmp. Several servers may share it.
-    const own = `/var/tmp/quoll-${this.originalId?.replace(':', '-')}`;
-    return { own, snapshots: `${own}/snapshots` };
+    const own = await this.privateDirectory();
+    return own === null ? null : { own, snapshots: `${own}/snapshots` };
+  }
+
+  /**
+   * The server creates it, because another user could put a link at a known name before the
+   * operator's command runs as root. The operator still creates `snapshots` in it: a large file
+   * there may exceed the container's memory or storage limit, which would end the server.
+   */
+  private async privateDirectory(): Promise<string | null> {
+    const { plainDisk: disk } = this.parts;
+    if (this.temporary !== null) {
+      const { path, id } = this.temporary;
+      if ((await disk.isOwnDirectory?.(path)) && (await disk.idOf(path)) === id) return path;
+    }
+    for (const parent of TEMPORARY_PARENTS) {
+      const path = await disk.makeTemporaryDirectory?.(`${parent}/quoll-`).catch(() => undefined);
+      if (path === undefined) continue;
+      this.temporary = { path, id: await disk.idOf(path) };
+      return path;
+    }
+    return null;
   }
 
   private async inspectNew(paths: Directories): Promise<SnapshotPlace> {
