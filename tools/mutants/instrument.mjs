@@ -1,7 +1,6 @@
 // Finds the mutants of a source file, and rewrites the file so that each can be switched on at run
-// time. A mutant changes the value of one expression, which is still evaluated.
+// time. A mutant changes the value of one expression, which is still evaluated, or drops a call.
 
-import { basename } from 'node:path';
 import { parseAst } from 'rolldown/parseAst';
 
 const BOUNDARIES = { '<': '<=', '<=': '<', '>': '>=', '>=': '>' };
@@ -19,39 +18,42 @@ const NEUTRAL = {
 };
 
 /** Returns the new text, which calls `switches.mjs`, and the mutants, numbered from `firstId`. */
-export function instrument(path, text, firstId) {
+export function instrument({ path, label, functions, dropsCalls }, text, firstId) {
   const mutants = [];
   const textOf = (node) => text.slice(node.start, node.end).replace(/\s+/g, ' ');
 
   /** A name has no line number, so that it outlasts edits elsewhere in the file. */
   function add(scope, node, change) {
-    const base = `${basename(path)} ${scope}: ${change}`;
+    const base = `${label} ${scope}: ${change}`;
     const earlier = mutants.filter((mutant) => mutant.base === base).length;
     const name = earlier === 0 ? base : `${base} (${earlier + 1})`;
     const line = text.slice(0, node.start).split('\n').length;
     const id = firstId + mutants.length;
-    mutants.push({ id, base, name, path, line });
+    mutants.push({ id, base, name, path, scope, line });
     return id;
   }
 
-  function rewrite(node, parent, outerScope) {
+  function rewrite(node, parent, outerScope, outerName) {
     // No test can notice a weaker assertion, because assertions hold.
-    if (node.type === 'CallExpression' && node.callee.name === 'assert') {
-      return text.slice(node.start, node.end);
-    }
-    const scope = outerScope ?? scopeOf(node);
+    if (isAssertion(node)) return text.slice(node.start, node.end);
+    const name = outerName ?? (node.type === 'VariableDeclarator' ? node.id.name : undefined);
+    const scope = outerScope ?? scopeOf(node, name);
     let code = '';
     let at = node.start;
     const parts = new Map();
     for (const child of childrenOf(node)) {
       if (child.start < at) continue;
-      parts.set(child, rewrite(child, node, scope));
+      parts.set(child, rewrite(child, node, scope, name));
       code += text.slice(at, child.start) + parts.get(child);
       at = child.end;
     }
     code += text.slice(at, node.end);
     // Constants are computed once, before any mutant is switched on.
-    if (scope === null) return code;
+    if (scope === null || functions?.includes(scope) === false) return code;
+    if (dropsCalls && isCallStatement(node)) {
+      const id = add(scope, node, `${textOf(node.expression).slice(0, 80).trim()} → not called`);
+      return `{ if ($replace(${id}, true, false)) ${code} }`;
+    }
     if (node.type === 'BinaryExpression' && node.operator in BOUNDARIES) {
       const { left, operator, right } = node;
       const id = add(scope, node, `${textOf(node)} → ${BOUNDARIES[operator]}`);
@@ -78,7 +80,23 @@ function childrenOf(node) {
     .sort((a, b) => a.start - b.start || b.end - a.end);
 }
 
-function scopeOf({ type, id, key }) {
+function isAssertion(node) {
+  if (node.type === 'IfStatement') return node.test.name === 'CHECKS';
+  if (node.type === 'ExpressionStatement') return isAssertion(node.expression);
+  return node.type === 'CallExpression' && node.callee.name === 'assert';
+}
+
+/** A call whose result is not used, such as a check that throws, or a sync. */
+function isCallStatement({ type, expression }) {
+  if (type !== 'ExpressionStatement') return false;
+  let call = expression.type === 'AwaitExpression' ? expression.argument : expression;
+  if (call.type === 'ChainExpression') call = call.expression;
+  return call.type === 'CallExpression' && call.callee.type !== 'Super';
+}
+
+/** A function in a module's constant, such as a table of handlers, has that constant's name. */
+function scopeOf({ type, id, key }, constant = 'module') {
+  if (type.endsWith('FunctionExpression')) return constant;
   if (type === 'FunctionDeclaration') return id.name;
   return type === 'MethodDefinition' || type === 'PropertyDefinition' ? key.name : null;
 }

@@ -1,155 +1,125 @@
-// Mutation tests of the Paxos core and the session grants; see README.md.
+// Mutation tests; see README.md.
 
-import {
-  existsSync,
-  mkdirSync,
-  readdirSync,
-  readFileSync,
-  renameSync,
-  writeFileSync,
-} from 'node:fs';
-import { basename, dirname, relative, resolve } from 'node:path';
+import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { parseArgs } from 'node:util';
-import fc from 'fast-check';
-import { load } from './load.mjs';
-import { fails, measure, NONE } from './switches.mjs';
-
-const { values, positionals } = parseArgs({
-  options: { resume: { type: 'boolean' }, fuzz: { type: 'boolean' } },
-  allowPositionals: true,
-});
-const root = fileURLToPath(new URL('../..', import.meta.url));
-const chosen = positionals.map((path) => relative(root, resolve(path)));
-process.chdir(root);
+import { bundle } from './bundle.mjs';
+import { Runner } from './runner.mjs';
+import { Search } from './search.mjs';
+import { readSet, SET_NAMES } from './set.mjs';
 
 const WORK_DIR = '.tmp/mutants';
-const RESULTS = `${WORK_DIR}/results.json`;
-const HARMLESS = 'harmless-mutants.txt';
-const FILES = [
-  ...filesIn('src/paxos'),
-  ...filesIn('src/liveness').filter((path) =>
-    /\/(grants|lease|report-log|expiry|stalls|bucket)/.test(path),
-  ),
-];
-const SOURCES = FILES.filter((path) => /\/[\w-]+\.ts$/.test(path));
-const TESTS = FILES.filter((path) => path.endsWith('.test.ts'))
-  // The search for planted bugs passes when something fails.
-  .filter((path) => !path.includes('planted-bugs'))
-  .filter((path) => values.fuzz || !path.includes('.fuzz.'));
 
-const unknown = chosen.find((path) => !SOURCES.includes(path));
+const flag = { type: 'boolean' };
+const { values, positionals } = parseArgs({
+  options: { survivors: flag, fuzz: flag, list: flag },
+  allowPositionals: true,
+});
+const choices = positionals.map((text) => ({ text, path: resolve(text) }));
+process.chdir(fileURLToPath(new URL('../..', import.meta.url)));
+// The exit handlers save the results, and remove the temporary files.
+for (const signal of ['SIGINT', 'SIGTERM']) process.on(signal, () => process.exit(1));
+
+const sets = await Promise.all(SET_NAMES.map(readSet));
+const sourcesOf = ({ text, path }) =>
+  sets.flatMap((set) =>
+    set.sources.filter((source) => set.name === text || resolve(source.path) === path),
+  );
+const unknown = choices.find((choice) => sourcesOf(choice).length === 0);
 if (unknown !== undefined) {
-  console.error(`${unknown} has no mutants. Choose among:\n${SOURCES.join('\n')}`);
+  console.error(
+    `${unknown.text} is neither a set nor a source of one. The sets are: ${SET_NAMES.join(', ')}`,
+  );
   process.exit(2);
 }
-const sources = chosen.length > 0 ? [...new Set(chosen)] : SOURCES;
-
-// These would change the fuzzer's seeds, or record a mutant's output in the scripts.
-for (const name of ['REWRITE', 'SEEDED', 'FUZZ_SEED', 'FUZZ_COUNT'])
-  delete process.env[`QUOLL_${name}`];
-fc.configureGlobal({ seed: 1, endOnFailure: true });
-mkdirSync(WORK_DIR, { recursive: true });
-const { mutants, tests } = await load(sources, TESTS, WORK_DIR);
-await measureTests();
-tests.sort((a, b) => a.tookMs - b.tookMs);
-
-/** For each mutant, the versions of the test files that passed, and the test that failed. */
-const results =
-  values.resume && existsSync(RESULTS) ? JSON.parse(readFileSync(RESULTS, 'utf8')) : {};
-let savedAt = Date.now();
+const chosen = choices.flatMap(sourcesOf);
 let problems = 0;
-for (const path of sources) {
-  const own = mutants.filter((mutant) => mutant.path === path);
-  const survivors = [];
-  for (const mutant of own) if (await survives(mutant)) survivors.push(mutant);
-  problems += report(path, own.length, survivors);
+mkdirSync(WORK_DIR, { recursive: true });
+for (const set of sets) {
+  const sources = set.sources.filter((source) => chosen.length === 0 || chosen.includes(source));
+  if (sources.length > 0) await runSet(set, sources);
 }
-save();
-if (chosen.length === 0) problems += reportUnknownFiles();
-console.log(`${mutants.length} mutants, ${tests.length} tests, ${problems} problems`);
+console.log(`${problems} problems`);
 process.exitCode = problems === 0 ? 0 : 1;
 
-function filesIn(folder) {
-  return readdirSync(folder).map((name) => `${folder}/${name}`);
+function report(problem) {
+  console.log(`  ${problem}`);
+  problems++;
 }
 
-async function measureTests() {
-  for (const test of tests) {
-    const startedMs = performance.now();
-    try {
-      Object.assign(test, await measure(test.run));
-    } catch (cause) {
-      throw new Error(`${test.path} fails without a mutant: ${test.title}`, { cause });
+async function runSet(set, sources) {
+  const dir = mkdtempSync(resolve(WORK_DIR, 'bundle-'));
+  process.on('exit', () => rmSync(dir, { recursive: true }));
+  const testFiles = [...set.tests, ...(values.fuzz ? set.fuzzers : [])];
+  const { mutants, versions } = await bundle(sources, testFiles, dir);
+  reportMissing(set, sources, mutants);
+  if (values.list) {
+    for (const { name } of mutants) console.log(name);
+    return;
+  }
+  const runner = new Runner(dir);
+  const search = new Search(runner);
+  for (const [i, path] of testFiles.entries()) {
+    const { cpuMs } = await search.add(i, path, versions[i]);
+    if (cpuMs > 1000) console.log(`${path} takes ${Math.round(cpuMs / 1000)} s of CPU time`);
+  }
+  console.log(`${set.name}: ${mutants.length} mutants, ${search.testCount} tests`);
+  const results = resultsOf(set);
+  async function killerOf(mutant) {
+    const earlier = (values.survivors && results[mutant.name]) || {};
+    if (earlier.passed && set.harmlessNames.includes(mutant.name)) return undefined;
+    const killer = earlier.killer ?? (await search.killerOf(mutant, earlier.passed ?? []));
+    results[mutant.name] = killer === undefined ? { passed: versions } : { killer };
+    return killer;
+  }
+  for (const { path } of sources) {
+    await runSource(
+      set,
+      path,
+      mutants.filter((mutant) => mutant.path === path),
+      killerOf,
+    );
+  }
+  await runner.stop();
+}
+
+async function runSource(set, path, mutants, killerOf) {
+  let killed = 0;
+  let harmless = 0;
+  for (const mutant of mutants) {
+    const { name, line } = mutant;
+    const killer = await killerOf(mutant);
+    const isListed = set.harmlessNames.includes(name);
+    if (killer !== undefined) {
+      killed++;
+      if (isListed) report(`${killer} kills it, so remove it from ${set.harmless}: ${name}`);
+    } else if (isListed) harmless++;
+    else report(`survives in line ${line}: ${name}`);
+  }
+  console.log(`${path}: ${mutants.length} mutants, ${killed} killed, ${harmless} harmless`);
+}
+
+/** Reports the names that an edit of the sources has left behind. */
+function reportMissing(set, sources, mutants) {
+  const skipped = set.sources.filter((source) => !sources.includes(source));
+  for (const name of set.harmlessNames) {
+    if (skipped.some(({ label }) => name.startsWith(`${label} `))) continue;
+    if (!mutants.some((mutant) => mutant.name === name))
+      report(`gone, so remove it from ${set.harmless}: ${name}`);
+  }
+  for (const { path, functions = [] } of sources) {
+    for (const name of functions) {
+      if (mutants.some((mutant) => mutant.path === path && mutant.scope === name)) continue;
+      report(`${path} has no mutant in ${name}, so correct the set ${set.name}`);
     }
-    test.tookMs = performance.now() - startedMs;
   }
 }
 
-async function survives({ id, name }) {
-  const { passed = [], killer } = results[name] ?? {};
-  if (tests.some(({ version }) => version === killer?.version)) return false;
-  const due = tests.filter((test) => test.reached.has(id) && !passed.includes(test.version));
-  // After a change of the sources, the same test most likely fails again.
-  const isLikely = ({ title }) => Number(title === killer?.title);
-  for (const test of due.sort((a, b) => isLikely(b) - isLikely(a))) {
-    if (!(await fails(test, id))) continue;
-    // An earlier mutant may have left state behind, and `--resume` trusts every recorded kill.
-    if ((await fails(test, NONE)) || !(await fails(test, id)))
-      throw new Error(`${test.path} depends on earlier runs: ${test.title} (mutant ${name})`);
-    record(name, { passed, killer: { version: test.version, title: test.title } });
-    return false;
-  }
-  record(name, { passed: [...new Set(tests.map(({ version }) => version))] });
-  return true;
-}
-
-function record(name, result) {
-  results[name] = result;
-  if (Date.now() - savedAt > 10_000) save();
-}
-
-function save() {
-  writeFileSync(`${RESULTS}.new`, JSON.stringify(results));
-  renameSync(`${RESULTS}.new`, RESULTS);
-  savedAt = Date.now();
-}
-
-/** Prints the counts of one file, and returns the number of problems. */
-function report(path, count, survivors) {
-  const list = `${dirname(path)}/${HARMLESS}`;
-  const listed = harmlessIn(list).filter((name) => name.startsWith(`${basename(path)} `));
-  const unexplained = survivors.filter(({ name }) => !listed.includes(name));
-  const stale = listed.filter((name) => !survivors.some((mutant) => mutant.name === name));
-  const harmless = survivors.length - unexplained.length;
-  console.log(
-    `${path}: ${count} mutants, ${count - survivors.length} killed, ${harmless} harmless`,
-  );
-  for (const { line, name } of unexplained) console.log(`  survives in line ${line}: ${name}`);
-  for (const name of stale) console.log(`  killed or gone, so remove it from ${list}: ${name}`);
-  return unexplained.length + stale.length;
-}
-
-function reportUnknownFiles() {
-  let count = 0;
-  for (const folder of new Set(SOURCES.map(dirname))) {
-    for (const name of harmlessIn(`${folder}/${HARMLESS}`)) {
-      if (SOURCES.includes(`${folder}/${name.split(' ')[0]}`)) continue;
-      console.log(`its file is gone, so remove it from ${folder}/${HARMLESS}: ${name}`);
-      count++;
-    }
-  }
-  return count;
-}
-
-/** A paragraph of the list has one or more names, and then the indented reason. */
-function harmlessIn(list) {
-  const text = readFileSync(list, 'utf8').replace(/^#.*\n/gm, '');
-  return text.split(/\n{2,}/).flatMap((paragraph) => {
-    const lines = paragraph.split('\n').filter((line) => line !== '');
-    if (lines.length > 0 && !/^ +\S/.test(lines.at(-1))) {
-      throw new Error(`${list} gives no reason for: ${lines.at(-1)}`);
-    }
-    return lines.filter((line) => !line.startsWith(' '));
-  });
+/** For each mutant, the test file that killed it, or the versions of those that passed. */
+function resultsOf({ name }) {
+  const path = `${WORK_DIR}/${name}.json`;
+  const results = existsSync(path) ? JSON.parse(readFileSync(path, 'utf8')) : {};
+  process.on('exit', () => writeFileSync(path, JSON.stringify(results)));
+  return results;
 }

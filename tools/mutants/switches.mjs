@@ -22,27 +22,16 @@ export function $compare(id, left, operator, right) {
   return $replace(id, isInclusive, !isInclusive);
 }
 
-/** Runs a test without a mutant. Only the mutants in `reached` can change its outcome. */
-export async function measure(run) {
-  active = NONE;
-  steps = 0;
-  stepsMax = Number.POSITIVE_INFINITY;
-  reached = new Set();
-  await run();
-  const result = { steps, reached };
-  reached = null;
-  return result;
-}
-
-/** True if the test fails with the mutant. A limit on steps ends a loop on any machine alike. */
-export async function fails(test, id) {
+/** Switches one mutant on, or NONE. The limit on steps ends a loop on any machine alike. */
+export function activate(id, limit = Number.POSITIVE_INFINITY) {
   active = id;
   steps = 0;
-  stepsMax = 20 * test.steps + 1_000_000;
-  try {
-    await test.run();
-    return steps > stepsMax;
-  } catch {
-    return true;
-  }
+  stepsMax = limit;
+}
+
+export const stepsTaken = () => steps;
+
+/** From now on, adds each mutant that would have changed a value to `set`, unless it is null. */
+export function recordInto(set) {
+  reached = set;
 }
