@@ -5,7 +5,7 @@ import { Prng } from '../base/prng.ts';
 import { DecodeError, Reader } from '../base/reader.ts';
 import { fuzzCount } from '../base/testing/runs.test-helper.ts';
 import { Writer } from '../base/writer.ts';
-import { decodeMessage, encodeMessage } from './codec.ts';
+import { decodeMessage, encodeMessage, putEntries, REUSED_CRC_BYTES_MIN } from './codec.ts';
 import type { Message } from './messages.ts';
 
 const FUZZ_COUNT = fuzzCount(20_000);
@@ -194,4 +194,16 @@ describe('codec of messages', () => {
     }
     expect(refused).toBeGreaterThan(FUZZ_COUNT / 20);
   });
+});
+
+it.each([
+  ['long and undecided', { slot: 6, crc: 9 }, REUSED_CRC_BYTES_MIN, [[9, REUSED_CRC_BYTES_MIN]]],
+  ['short', { slot: 6, crc: 9 }, REUSED_CRC_BYTES_MIN - 1, []],
+  ['decided', { slot: 5, crc: 9 }, REUSED_CRC_BYTES_MIN, []],
+  ['without a CRC', { slot: 6 }, REUSED_CRC_BYTES_MIN, []],
+])('a frame reuses only the CRC of a long, undecided entry: %s', (_, fields, length, expected) => {
+  const reused: number[][] = [];
+  const entries = [{ round: 1, replica: 1, kind: 1, body: new Uint8Array(length), ...fields }];
+  putEntries(new Writer(), entries, { reuseCrc: (...values) => reused.push(values) }, 5);
+  expect(reused).toEqual(expected);
 });

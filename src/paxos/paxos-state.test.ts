@@ -31,6 +31,14 @@ it('a replica is alone exactly while its configuration has no other member', () 
   expect(core.isAlone).toBe(true);
 });
 
+it('reports a corrupt entry among those that a new leader replaces', () => {
+  const entries = logOf('abc');
+  const core = coreOf({ log: 'abc', entries });
+  entries[2]?.body.fill(0);
+  expect(enter(core, 'ax', 0)).toBe(true);
+  expect(core.output.corruptSlot).toBe(3);
+});
+
 describe('while writes are in flight', () => {
   it('running ahead delivers chosen entries up to its limit, and stores none of them', () => {
     const core = coreOf({ log: 'a', retainBytes: 1 });

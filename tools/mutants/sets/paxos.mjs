@@ -55,6 +55,7 @@ export default {
     'src/paxos/rollback.test.ts',
     'src/paxos/scripts.test.ts',
     'src/paxos/succession.test.ts',
+    'src/paxos/undecided-entry-check.test.ts',
     'src/paxos/unwritten.test.ts',
     'src/paxos/watermark.test.ts',
   ],
