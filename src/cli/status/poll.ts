@@ -79,21 +79,13 @@ async function expand(
     server.addresses
       .flatMap((one) => clientAddress(server, one.host, { servers, rows, origin, isSecure }) ?? [])
       .filter((peer, i, all) => all.findIndex((one) => isSameAddress(one, peer)) === i);
-  const named = await mapInBatches(servers, async (server): Promise<PolledMember> => {
-    const { id } = server;
-    const found = await ask(addressesOf(server), id);
-    if (isOtherEnsemble(found, source)) return { ...asOtherEnsemble(found), id };
-    const isExpected = found.id === undefined ? found.mode !== 'standalone' : found.id === id;
-    if (isExpected) return { ...found, id };
-    // A guessed address may be the other member's own.
-    const isOwnAddress = servers.some(
-      (other) =>
-        other.id === found.id && addressesOf(other).some((one) => isSameAddress(one, found.peer)),
+  const isAtOwnAddress = ({ id, peer }: ProbeResult): boolean =>
+    servers.some(
+      (server) => server.id === id && addressesOf(server).some((one) => isSameAddress(one, peer)),
     );
-    if (isOwnAddress) return { id, error: 'another server answers at its client address' };
-    const other = found.id === undefined ? 'a standalone server' : `server ${found.id}`;
-    return { id, error: `${other} answers at its client address`, obstacle: 'other-member' };
-  });
+  const named = await mapInBatches(servers, async (server) =>
+    asMember(server.id, await ask(addressesOf(server), server.id), source, isAtOwnAddress),
+  );
   const unlisted = [...unmatched].filter(
     (seed) => !isOtherEnsemble(seed, source) && !servers.some(({ id }) => id === seed.id),
   );
@@ -116,6 +108,22 @@ async function expand(
     members: [...named, ...dynamic, ...others],
     quorum: { voters: servers.filter(isVoter), hierarchical, electionSize, writeSize },
   };
+}
+
+/** Judges the answer that was `found` at the client address of the member `id`. */
+function asMember(
+  id: number,
+  found: ProbeResult,
+  source: ProbeResult,
+  isAtOwnAddress: (found: ProbeResult) => boolean,
+): PolledMember {
+  if (isOtherEnsemble(found, source)) return { ...asOtherEnsemble(found), id };
+  const isExpected = found.id === undefined ? found.mode !== 'standalone' : found.id === id;
+  if (isExpected) return { ...found, id };
+  // A guessed address may be the other member's own.
+  if (isAtOwnAddress(found)) return { id, error: 'another server answers at its client address' };
+  const other = found.id === undefined ? 'a standalone server' : `server ${found.id}`;
+  return { id, error: `${other} answers at its client address`, obstacle: 'other-member' };
 }
 
 async function askGossip(

@@ -12,6 +12,8 @@ import { isRunningAt } from './running-check.ts';
 /** Without an answer from the peer's host, these say nothing about whether the peer runs. */
 const UNANSWERED = ['ETIMEDOUT', 'EHOSTUNREACH', 'EHOSTDOWN', 'ENETDOWN'];
 
+type Phase = 'connect' | 'handshake';
+
 export interface DialOptions {
   /** An untrusted peer may send only short frames. */
   readonly isTrusted?: boolean;
@@ -37,15 +39,14 @@ export function dial(
   failed: (isUnanswered: boolean) => void,
   { isTrusted = true, isBrief = false, isEager = false, onHandshake }: DialOptions = {},
 ): () => void {
+  const attempt = { io, clock, address, hello };
   let frames: FrameStream | null = null;
-  let phase: 'connect' | 'handshake' = 'connect';
+  let phase: Phase = 'connect';
   /** TLS and SASL each begin one. */
   let handshakes = 0;
   let sinceMs = io.nowMs();
   const wait = (): (() => void) => {
-    const isNormal = isBrief && phase === 'connect';
-    const { normalMs } = io.timeouts.configured[phase];
-    const limitMs = isNormal ? normalMs : io.timeouts.limitMs(phase, address);
+    const limitMs = phaseLimitMs(attempt, phase, isBrief);
     return clock.after(limitMs, () => {
       io.timeouts.timedOut(phase, address, limitMs);
       abandon();
@@ -61,7 +62,6 @@ export function dial(
     io.timeouts.waited(phase, address, io.nowMs() - sinceMs);
     sinceMs = io.nowMs();
   };
-  const attempt = { io, clock, address, hello };
   const open = (stream: Stream): FrameStream => {
     endPhase();
     const opened = new FrameStream(stream, io, { onFrame: () => {}, onClose: () => {} });
@@ -112,6 +112,11 @@ interface Attempt {
   readonly clock: Clock;
   readonly address: Peer;
   readonly hello: Hello;
+}
+
+function phaseLimitMs({ io, address }: Attempt, phase: Phase, isBrief: boolean): number {
+  const isNormal = isBrief && phase === 'connect';
+  return isNormal ? io.timeouts.configured[phase].normalMs : io.timeouts.limitMs(phase, address);
 }
 
 function noteUnanswered({ io, clock, address, hello }: Attempt): void {

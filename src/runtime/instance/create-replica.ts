@@ -48,8 +48,7 @@ export function createReplica(
   events: ReplicaEvents,
 ): Replica {
   const { config, io, storage, recovered, role } = inputs;
-  const isIncomplete = role.needsCatchUp(recovered);
-  const { clock, checksums, logger, hooks, secrets } = io;
+  const { clock, logger, hooks } = io;
   const { state } = recovered;
   const sizes = io.messageSizes ?? MESSAGE_SIZES;
   const quotaWarnings = new QuotaWarnings(clock, logger);
@@ -63,27 +62,7 @@ export function createReplica(
     isDynamic: role.isDynamic,
     state,
     levelMax,
-    paxos: new Paxos({
-      id: serverId,
-      ...entryChecksums(checksums),
-      random: (below) => Math.floor(randomFraction(secrets) * below),
-      heartbeatTicks: Math.ceil(timeouts.heartbeatMs / TICK_MS),
-      electionTicks: Math.ceil(timeouts.election.normalMs / TICK_MS),
-      adaptiveTimeouts: {
-        syncTicks: Math.ceil(timeouts.syncLimitMs / TICK_MS),
-        resetTicks: RESET_INTERVAL_MS / TICK_MS,
-      },
-      chunkBytes: sizes.chunkBytes,
-      retainBytes: role.isReplicated ? sizes.retainBytes : 0,
-      state: recovered.hardState,
-      applied: recovered.applied,
-      entries: recovered.undecided,
-      isCorrupt: storage.isCorrupt || isIncomplete,
-      lacksStopSign: isIncomplete,
-      isOutside: role.isDynamic,
-      isHeld: member !== null,
-      probeBase: io.messageNumberBase,
-    }),
+    paxos: createPaxos(inputs, sizes, member !== null),
     taggedBytesMin: sizes.taggedBytesMin,
     store,
     hasDiskSpace: () => storage.log.hasDiskSpace,
@@ -130,6 +109,34 @@ export function createReplica(
   Object.assign(replica.watches, io.watchTuning);
   io.onPaxos?.(replica.paxos);
   return replica;
+}
+
+function createPaxos(inputs: ReplicaInputs, sizes: MessageSizes, isHeld: boolean): Paxos {
+  const { config, io, storage, recovered, role } = inputs;
+  const { checksums, secrets } = io;
+  const { timeouts } = config;
+  const isIncomplete = role.needsCatchUp(recovered);
+  return new Paxos({
+    id: role.serverId,
+    ...entryChecksums(checksums),
+    random: (below) => Math.floor(randomFraction(secrets) * below),
+    heartbeatTicks: Math.ceil(timeouts.heartbeatMs / TICK_MS),
+    electionTicks: Math.ceil(timeouts.election.normalMs / TICK_MS),
+    adaptiveTimeouts: {
+      syncTicks: Math.ceil(timeouts.syncLimitMs / TICK_MS),
+      resetTicks: RESET_INTERVAL_MS / TICK_MS,
+    },
+    chunkBytes: sizes.chunkBytes,
+    retainBytes: role.isReplicated ? sizes.retainBytes : 0,
+    state: recovered.hardState,
+    applied: recovered.applied,
+    entries: recovered.undecided,
+    isCorrupt: storage.isCorrupt || isIncomplete,
+    lacksStopSign: isIncomplete,
+    isOutside: role.isDynamic,
+    isHeld,
+    probeBase: io.messageNumberBase,
+  });
 }
 
 function logDigestMismatch(logger: Logger, slot: number | null): void {
