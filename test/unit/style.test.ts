@@ -1,6 +1,8 @@
-import { readdirSync, readFileSync, statSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs';
 import { join, posix, relative } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { parseAst } from 'rolldown/parseAst';
+import type { ESTree } from 'rolldown/utils';
 import { describe, expect, it } from 'vitest';
 import { withSlashes } from '../../src/base/testing/platform.test-helper.ts';
 
@@ -90,7 +92,7 @@ function walk(directory: string): string[] {
 const sources: Source[] = walk(SRC).map((path) => {
   const name = withSlashes(relative(SRC, path));
   const text = readFileSync(path, 'utf8');
-  const isTest = /\.(test|fuzz|test-helper)\.ts$|\/testing\//.test(name);
+  const isTest = /\.(test|test-helper)\.ts$|\/testing\//.test(name);
   return { name, folder: name.split('/')[0] ?? '', text, lines: text.split('\n'), isTest };
 });
 
@@ -112,19 +114,17 @@ function withoutStrings(line: string): string {
   return line.replace(/'(?:[^'\\]|\\.)*'|`[^`]*`?|"[^"]*"/g, "''");
 }
 
-/** Functions and methods with their lengths, by the indentation that the formatter guarantees. */
-function longFunctions(source: Source): string[] {
-  const found: string[] = [];
-  source.lines.forEach((line, start) => {
-    const opens =
-      /^( *)(?:export |private |static |async |\*|get |set |override )*(?:function |[\w#]+\().*\{$/;
-    const match = opens.exec(line);
-    if (match === null || /^ *(if|for|while|switch|catch|describe|it|class)\b/.test(line)) return;
-    const ends = [`${match[1]}}`, `${match[1]}},`];
-    const end = source.lines.findIndex((one, i) => i > start && ends.includes(one));
-    if (end - start > FUNCTION_LINES_MAX) found.push(`${source.name}:${start + 1}`);
-  });
-  return found;
+/** The functions, methods and arrow functions that are too long, counted with their signatures. */
+function longFunctions({ name, text }: Pick<Source, 'name' | 'text'>): string[] {
+  const isLong = (part: string): boolean => part.split('\n').length - 1 > FUNCTION_LINES_MAX;
+  if (!isLong(text)) return [];
+  const within = (node: ESTree.Node | null): string[] => {
+    if (node?.type === undefined || !isLong(text.slice(node.start, node.end))) return [];
+    if (!/Function(Declaration|Expression)$/.test(node.type))
+      return Object.values(node).flat().flatMap(within);
+    return [`${name}:${text.slice(0, node.start).split('\n').length}`];
+  };
+  return within(parseAst(text, { lang: name.endsWith('.tsx') ? 'tsx' : 'ts' }));
 }
 
 /** The import cycles among the files of a folder, type imports included. */
@@ -146,6 +146,8 @@ function importCycles(folder: string): string[] {
 describe('style', () => {
   it('finds the sources it is meant to judge', () => {
     expect(sources.length).toBeGreaterThan(20);
+    const listed = [...Object.keys(IMPORTS), ...PURE, ...NODE_ALLOWED];
+    expect(listed.filter((path) => !existsSync(join(SRC, path)))).toEqual([]);
   });
 
   it('imports only what the layout allows', () => {
@@ -292,6 +294,17 @@ describe('style', () => {
     );
     expect(wide).toEqual([]);
     expect(sources.filter((source) => !source.isTest).flatMap(longFunctions)).toEqual([]);
+  });
+
+  it.each([
+    'function f(\na: number,\n): void {BODY}',
+    'const f = async (\na: number,\n) => {BODY};',
+    'class A { f<T>(\na: T,\n) {BODY} }',
+  ])('measures the length of %j', (shape) => {
+    const withBody = (lines: number): string[] =>
+      longFunctions({ name: 'a.ts', text: shape.replace('BODY', '\n'.repeat(lines)) });
+    expect(withBody(FUNCTION_LINES_MAX - 2)).toEqual([]);
+    expect(withBody(FUNCTION_LINES_MAX - 1)).toEqual(['a.ts:1']);
   });
 
   it('declares one variable on each line', () => {
