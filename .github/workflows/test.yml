@@ -1,4 +1,5 @@
-# The README's two commands on each platform, and a weekly audit. The full CI is `.ci/run`.
+# The README's two commands on each platform, the type checker, the linter and a weekly audit.
+# The full CI is `.ci/run`.
 name: test
 
 on:
@@ -35,6 +36,21 @@ jobs:
         run: |
           npm start &
           node dist/quoll.cjs wait --server 127.0.0.1:2181 --timeout 60s
+
+  static:
+    if: github.event_name != 'schedule'
+    runs-on: ubuntu-latest
+    timeout-minutes: 10
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+      - uses: actions/setup-node@v5
+        with:
+          node-version: lts/*
+      - run: npm ci
+      - run: npm run typecheck
+      - run: npm run lint
 
   audit:
     if: github.event_name == 'schedule'
