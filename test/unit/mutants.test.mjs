@@ -30,6 +30,8 @@ async function outcomesOf(source, tests) {
     stop: () => runner.stop(),
     ask(request) {
       tried.add(request.id);
+      // No example waits for a timer or for I/O, unless it hangs.
+      if (request.limits) request.limits.ticks = 5;
       return runner.ask(request);
     },
   });

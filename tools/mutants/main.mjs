@@ -13,7 +13,7 @@ const WORK_DIR = '.tmp/mutants';
 
 const flag = { type: 'boolean' };
 const { values, positionals } = parseArgs({
-  options: { survivors: flag, fuzz: flag, list: flag },
+  options: { survivors: flag, fuzz: flag, list: flag, 'skip-harmless': flag },
   allowPositionals: true,
 });
 const choices = positionals.map((text) => ({ text, path: resolve(text) }));
@@ -68,7 +68,8 @@ async function runSet(set, sources) {
   const results = resultsOf(set);
   async function killerOf(mutant) {
     const earlier = (values.survivors && results[mutant.name]) || {};
-    if (earlier.passed && set.harmlessNames.includes(mutant.name)) return undefined;
+    const isTrusted = values['skip-harmless'] || earlier.passed !== undefined;
+    if (isTrusted && set.harmlessNames.includes(mutant.name)) return undefined;
     const killer = earlier.killer ?? (await search.killerOf(mutant, earlier.passed ?? []));
     results[mutant.name] = killer === undefined ? { passed: versions } : { killer };
     return killer;

@@ -49,19 +49,16 @@ export class Search {
     const { failed, last = tests.at(-1).index } = await this.#attempt(unit, tests, mutant.id, 1);
     if (!failed) return false;
     const begun = tests.filter(({ index }) => index <= last);
-    if (!(await this.#attempt(unit, begun, NONE, 20)).failed) {
+    const passesUnchanged = async () => !(await this.#attempt(unit, begun, NONE, 20)).failed;
+    if (await passesUnchanged()) {
       if ((await this.#attempt(unit, begun, mutant.id, 2)).failed) return true;
     } else if (tests.length < unit.tests.length) {
       // One of these tests needs an earlier one that does not reach the mutant.
       return this.#kills(unit, unit.tests, mutant);
     } else if (isRetry) {
-      // The mutant leaves state behind, if the tests pass in a new process.
+      // If the tests pass twice in a new process, it is the mutant that leaves state behind.
       await this.#runner.stop();
-      if (
-        !(await this.#attempt(unit, begun, NONE, 20)).failed &&
-        !(await this.#attempt(unit, begun, NONE, 20)).failed
-      )
-        return true;
+      if ((await passesUnchanged()) && (await passesUnchanged())) return true;
     }
     if (isRetry) {
       throw new Error(
