@@ -1,7 +1,6 @@
 // Draws the figures of docs/plots/*.json as SVG files beside them, for docs/internals/gossip.md.
 //   node tools/sim-gossip.mjs --json docs/plots/gossip.json
 //   npm run --silent sim -- --reads 0,1,2,4,8,16 > docs/plots/reads.jsonl
-//   node bench/observers.mjs > docs/plots/reads-measured.jsonl
 //   node tools/plots.mjs
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
