@@ -94,7 +94,7 @@ export const EXPLAINED: readonly Problem[] = [
 
 const DETAILS: Entries = Object.assign({}, ...Object.values(ENTRIES));
 
-/** The problem with this code, keyword or client's error, or those that this alert reports. */
+/** The problem with this code, keyword, client's error or log line, or those of this alert. */
 export function problemsNamed(name: string): Problem[] {
   const pasted = entryOfPasted(name);
   // A server's own log line may quote an error such as ECONNREFUSED, which clients print too.
@@ -108,7 +108,7 @@ export function problemsNamed(name: string): Problem[] {
       [code, ...alerts, ...(DETAILS[code]?.keywords ?? [])].some((one) => keyOf(one) === wanted),
     ),
   );
-  return matches.find((problems) => problems.length > 0) ?? [];
+  return matches.find((problems) => problems.length > 0) ?? logged;
 }
 
 /** The problems whose code, title, alert or log message contains the text. */

@@ -26,6 +26,11 @@ it('finds only its own entry for each code', () => {
   for (const problem of EXPLAINED) expect(problemsNamed(problem.code)).toEqual([problem]);
 });
 
+it("finds the entry for a line of a server's log", () => {
+  const line = '{"level":"info","detail":"151 ms for a write","msg":"its disk is slow"}';
+  expect(problemsNamed(line).map(({ code }) => code)).toEqual(['slow-disk']);
+});
+
 it("does not take a server's own error for a client's", () => {
   const message = 'failed to install snapshot from peer';
   const [problem] = problemsNamed(`WARN ${message} error="connect ECONNREFUSED"`);

@@ -57,6 +57,21 @@ const SYMPTOMS: Phrases = {
   ],
 };
 
+/** The commands for subtrees, such as `quoll acl` and `quoll cp`, describe an error in words. */
+const DESCRIPTIONS: Phrases = {
+  'no-node': ['the znode or its parent does not exist'],
+  'no-auth': ['the ACL denies it', 'the tenant policy denies it'],
+  'node-exists': ['the znode already exists'],
+  'bad-version': ['the znode has another version'],
+  'not-empty': ['the znode has children'],
+  'no-children-for-ephemerals': ['its parent is ephemeral'],
+  'invalid-acl': ['the server rejects the ACL'],
+  'subtree-guarded': ['an unfinished undo, copy or move guards it'],
+  'quota-exceeded': ['a quota would be exceeded'],
+  'connection-loss': ['the connection was lost'],
+  'operation-timeout': ['the request timed out'],
+};
+
 /** Java logs this after every lost connection, whether or not the session has expired. */
 const RECONNECT_REMARK = /except it is a SessionExpiredException( or SessionTimeoutException)?/g;
 /** A znode's name may be that of an error. */
@@ -77,7 +92,13 @@ export function entryOfPasted(pasted: string): string | undefined {
   // The file system's error is not the protocol's NotEmpty.
   if (/\bENOTEMPTY\b/.test(pasted)) return undefined;
   const text = pasted.trim().replace(RECONNECT_REMARK, '').replace(PATH, '');
-  return byPhrase(CAUSES, text) ?? byName(text) ?? byNumber(text) ?? byPhrase(SYMPTOMS, text);
+  return (
+    byPhrase(CAUSES, text) ??
+    byName(text) ??
+    byNumber(text) ??
+    byPhrase(DESCRIPTIONS, text) ??
+    byPhrase(SYMPTOMS, text)
+  );
 }
 
 function byPhrase(phrases: Phrases, text: string): string | undefined {

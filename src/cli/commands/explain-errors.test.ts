@@ -4,6 +4,7 @@ import { errorOf } from '../../client/errors.ts';
 import { problemsNamed } from '../../problems/catalogue.ts';
 import { ERROR_CODES } from '../../problems/error-codes.ts';
 import { Err } from '../../protocol/constants.ts';
+import { requestError } from '../../subtree/errors.ts';
 import { ensembleOf } from '../../test-kit/ensemble.test-helper.ts';
 import { digestOf } from '../../test-kit/running-server.test-helper.ts';
 import { failureText } from '../shell/errors.ts';
@@ -38,6 +39,7 @@ it.each(Object.entries(ERROR_CODES))('knows %s as each client prints it', (name,
     `error: ${own.message}`,
     JSON.stringify({ error: own.message }),
     failureText(own),
+    `error: ${requestError(code, 'delete', '/NoAuth/lagging', true).message}`,
   ];
   const pasted = [
     number,
@@ -78,6 +80,8 @@ it.each([
   ['Background exception was not retry-able or retry gave up\nKeeperErrorCode = NoAuth', 'no-auth'],
   ['kazoo.exceptions.RolledBackError', 'runtime-inconsistency'],
   ['zk: connection closed', 'connection-loss'],
+  ['cannot delete /a: the ACL denies it; nothing was changed', 'no-auth'],
+  [requestError(Err.operationTimeout, 'delete', '/a').message, 'subtree-guarded'],
   ['the CPU is throttled', ''],
   ['the data directory is not empty', ''],
 ])('reads the log line "%s" as "%s"', (line, entry) => {
@@ -101,6 +105,8 @@ it('the advice for a lost ACL password works with one restarted follower', async
   await quoll(`create /app --server ${at(other)}`);
   expect(await quoll(`acl /app --set digest:app:lost:cdrwa --server ${at(other)}`)).toBe(0);
 
+  const { err } = await runWithStdio(['acl', '/app', '--server', at(other)]);
+  expect(entryOf(err)).toBe('no-auth');
   const steps = problemsNamed('NoAuth')[0].steps.join();
   const repair = /`quoll (acl PATH --add.*?)`/
     .exec(steps)[1]
