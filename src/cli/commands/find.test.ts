@@ -45,6 +45,13 @@ describe.each([true, false])('with keeperExtensions=%s', async (hasCheckStat) =>
     expect(await paths('/d')).toEqual(['/d', '/d/held', '/d/parent']);
   });
 
+  it('says how to find more if nothing matches', async () => {
+    await create('/none/done/result');
+    const hint = /childless.* depth of 1.*--older-than.*--depth/;
+    expect((await find(`/none ${DELETE} -n`)).err).toMatch(hint);
+    expect((await find(`/none ${DELETE} -n --depth 2`)).err).not.toContain('--depth');
+  });
+
   it('applies the other conditions, also in a chroot', async () => {
     await create('/root/c/job-1', '/root/c/job-2', '/root/c/other');
     for (const name of ['job-1', 'other']) await zk.setData(`/root/c/${name}`, 'done');

@@ -47,6 +47,7 @@ export async function findAndDelete(run: Run, args: FindDeleteArguments): Promis
   if (args.dryRun) await printPaths(run, leaves);
   const plan = await withSteps((steps) => planPrune(tree, path, leaves, steps));
   if (leaves.length > 0) terminal.err(summaryOf(plan, withData, before));
+  else if (args.dryRun) terminal.err(noMatchText(depth, before));
   if (args.dryRun) return terminal.err(`would delete ${count(leaves.length, 'znode')}\n`);
   if (leaves.length > 0 && !args.yes)
     await confirm(`Delete ${count(leaves.length, 'znode')}?`, terminal, run.stdin);
@@ -88,6 +89,10 @@ async function printPaths({ output, json }: Run, leaves: readonly Leaf[]): Promi
     else output.line(path);
     if (!(await output.flush())) return;
   }
+}
+
+function noMatchText(depth: number, before: string): string {
+  return `No childless znode with an mtime before ${before} matches within a depth of ${depth}. A shorter --older-than or a larger --depth may find some.\n`;
 }
 
 function summaryOf({ leaves, hasCheckStat }: PrunePlan, withData: number, before: string): string {
