@@ -1,16 +1,17 @@
 // The CPU time and the latencies of an ensemble under the light loads of most ensembles.
 // Usage: node bench/everyday.mjs [--systems quoll,zookeeper] [--loads SESSIONS:PER_SECOND,...]
-//                                [--servers N] [--seconds N] [--warm-up N] [--root BUILT_CHECKOUT]
-import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
+//                                [--servers N] [--seconds N] [--warm-up N] [--age MINUTES]
+//                                [--root BUILT_CHECKOUT]
+import { readdirSync, readFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { parseArgs } from 'node:util';
 import { Connection, Flag } from '../test/lib/wire.mjs';
-import { OwnEnsemble } from './lib/ensemble.mjs';
+import { withEnsembles } from './lib/ensemble.mjs';
 import { record } from './lib/figures.mjs';
 import { OpenLoopLoad, PATH, PING_AFTER_MS } from './lib/open-loop.mjs';
-import { threadsCpuMs } from './lib/processes.mjs';
+import { listOption, positiveOption } from './lib/options.mjs';
+import { sleep, threadsCpuMs } from './lib/processes.mjs';
 import { quantile } from './lib/stats.mjs';
 
 const { values: options } = parseArgs({
@@ -20,15 +21,26 @@ const { values: options } = parseArgs({
     loads: { type: 'string', default: '0:0,60:20,3000:0,3000:300,30000:0' },
     seconds: { type: 'string', default: '30' },
     'warm-up': { type: 'string', default: '30' },
+    age: { type: 'string', default: '20' },
     root: { type: 'string', default: fileURLToPath(new URL('..', import.meta.url)) },
   },
 });
 if (!/^((0:0|[1-9]\d*:\d+)(,|$))+$/.test(options.loads))
   throw new Error('--loads must be a list such as 0:0,60:20');
-for (const name of ['servers', 'seconds', 'warm-up'])
-  if (!(Number(options[name]) > 0)) throw new Error(`--${name} must be a positive number`);
-const loads = options.loads.split(',').map((load) => load.split(':').map(Number));
-const seconds = Number(options.seconds);
+const systems = listOption(options, 'systems', ['quoll', 'zookeeper']);
+const [size, seconds, warmUpSeconds, ageMinutes] = ['servers', 'seconds', 'warm-up', 'age'].map(
+  (name) => positiveOption(options, name),
+);
+const loads = options.loads
+  .split(',')
+  .map((load) => load.split(':').map(Number))
+  .sort(([a], [b]) => a - b);
+
+const WARM_UP = { sessions: 300, perSecond: 3_000 };
+/** More sessions run no other code, and the memory that they leave would affect the light loads. */
+const AGEING_SESSIONS_MAX = 3_000;
+/** The loads with clients together get this share of the time before the samples. */
+const AGEING_LOAD_SHARE = 0.3;
 /** The CPU time for each load and system. */
 const percents = {};
 
@@ -42,7 +54,7 @@ function wakeUpsOf(pid) {
 async function measure({ name, pids }, load, [sessions, perSecond]) {
   const total = (read) => pids.reduce((sum, pid) => sum + read(pid), 0);
   // Until every session pings at its regular interval.
-  await load.run(perSecond, Math.min(2 * PING_AFTER_MS, 1_000 * seconds));
+  await load.run(perSecond, Math.min(PING_AFTER_MS, 1_000 * seconds));
   const before = { cpuMs: total(threadsCpuMs), wakeUps: total(wakeUpsOf) };
   await load.run(perSecond, 1_000 * seconds);
   const percent = (total(threadsCpuMs) - before.cpuMs) / seconds / 10;
@@ -56,21 +68,52 @@ async function measure({ name, pids }, load, [sessions, perSecond]) {
   printRow([name, sessions, perSecond, percent.toFixed(1), wakeUps, ...latencies]);
 }
 
-async function measureAll(ensemble) {
-  const ports = ensemble.members.map(({ port }) => port);
-  const connection = await Connection.open(ports[0]);
+async function withSessions({ members }, count, work) {
+  const ports = members.map(({ port }) => port);
+  const load = new OpenLoopLoad();
+  try {
+    await load.grow(ports, count);
+    await work(load);
+  } finally {
+    await load.close();
+  }
+}
+
+async function warmUp(ensemble) {
+  const connection = await Connection.open(ensemble.leader.port);
   await connection.write({ kind: 'create', path: PATH, data: '', flags: Flag.persistent });
   await connection.closeSession();
-  const load = new OpenLoopLoad();
-  // A server that has run for days has compiled its code.
-  await load.grow(ports, 300);
-  await load.run(3_000, 1_000 * Number(options['warm-up']));
-  await load.close();
-  for (const one of loads.toSorted(([a], [b]) => a - b)) {
-    await load.grow(ports, one[0]);
-    await measure(ensemble, load, one);
+  const work = (load) => load.run(WARM_UP.perSecond, 1_000 * warmUpSeconds);
+  await withSessions(ensemble, WARM_UP.sessions, work);
+}
+
+/**
+ * A server that has run for days has compiled its code. Requests can hasten that only for their own
+ * code: periodic work becomes hot with time, under any load, so one wait serves all loads. Each
+ * load runs during the wait, because one that is new to a server makes it compile again.
+ */
+async function age(ensembles) {
+  const ageMs = 60_000 * ageMinutes;
+  const endMs = performance.now() + ageMs;
+  for (const ensemble of ensembles) await warmUp(ensemble);
+  const withClients = loads.filter(([sessions]) => sessions > 0);
+  for (const [sessions, perSecond] of withClients.toReversed()) {
+    const count = Math.min(sessions, AGEING_SESSIONS_MAX);
+    const work = (load) => load.run(perSecond, (AGEING_LOAD_SHARE * ageMs) / withClients.length);
+    await Promise.all(ensembles.map((ensemble) => withSessions(ensemble, count, work)));
   }
-  await load.close();
+  await sleep(Math.max(0, endMs - performance.now()));
+}
+
+async function measureAll(ensembles) {
+  await age(ensembles);
+  for (const one of loads) {
+    for (const ensemble of ensembles) {
+      await withSessions(ensemble, one[0], (load) => measure(ensemble, load, one));
+      // The largest load leaves sessions, which would expire during the other system's sample.
+      if (one === loads.at(-1)) await ensemble.stop('SIGKILL');
+    }
+  }
 }
 
 function printRow(cells) {
@@ -81,16 +124,5 @@ const header = ['Server', 'Sessions', 'Requests/s', 'CPU, % of a core', 'Wake-up
 header.push('Read p50, p90, ms', 'Write p50, p90, ms');
 printRow(header);
 printRow(header.map(() => '---'));
-for (const name of options.systems.split(',')) {
-  const directory = mkdtempSync(join(tmpdir(), 'quoll-everyday-'));
-  const ensemble = new OwnEnsemble(name, options.root, directory, Number(options.servers));
-  try {
-    ensemble.wipe();
-    await ensemble.start('/');
-    await measureAll(ensemble);
-  } finally {
-    await ensemble.stop('SIGKILL');
-    rmSync(directory, { recursive: true, force: true });
-  }
-}
+await withEnsembles(systems, { root: options.root, parent: tmpdir(), size }, measureAll);
 for (const [figure, sides] of Object.entries(percents)) record(figure, '% of a core', sides);

@@ -20,6 +20,8 @@ import { describeMachine, machineFacts } from './lib/machine.mjs';
 import { environment, residentBytes, sleep } from './lib/processes.mjs';
 import { create, SHAPES } from './lib/shapes.mjs';
 import { formatNumber, median } from './lib/stats.mjs';
+import { inTurns } from './lib/turns.mjs';
+import { tlsSettings } from './lib/variants.mjs';
 import { untilCompiled } from './lib/warm-up.mjs';
 
 const load = (connections, depth, reads) => ['-c', connections, '-d', depth, '-r', reads];
@@ -74,13 +76,7 @@ const SIDES = [
 /** ZooKeeper needs Netty for TLS, and keeps its default for plaintext. */
 async function start({ side, ...launch }, directory, isTls) {
   const [port, securePort] = [await freePort(), await freePort()];
-  const tls = {
-    secureClientPort: securePort,
-    secureClientPortAddress: '127.0.0.1',
-    serverCnxnFactory: 'org.apache.zookeeper.server.NettyServerCnxnFactory',
-    'ssl.keyStore.location': join(directory, 'server-1.pem'),
-    'ssl.trustStore.location': join(directory, 'ca.pem'),
-  };
+  const tls = tlsSettings(directory, securePort);
   const config = writeConfig(join(directory, `${side}-${port}`), port, isTls ? tls : {});
   const kind = side === 'zookeeper' ? 'zookeeper-3.10.0' : 'quoll';
   const server = await startServer(kind, config, port, { ...launch, env: environment });
@@ -88,7 +84,7 @@ async function start({ side, ...launch }, directory, isTls) {
     tls: isTls,
   });
   const target = `127.0.0.1:${isTls ? securePort : port}`;
-  return Object.assign(server, { side, target, generator: new Generator(compiled) });
+  return Object.assign(server, { side, isTls, target, generator: new Generator(compiled) });
 }
 
 /** Microseconds on a CPU, by thread id. */
@@ -156,23 +152,30 @@ async function alone(server, measure) {
   return measure().finally(() => server.kill('SIGSTOP'));
 }
 
-async function compare(servers, { name, args, goal }) {
-  const peer = servers.find(({ side }) => side === 'zookeeper');
-  if (peer && args) {
+/** `cases` are one load with and without TLS, or only one of the two. */
+async function compare(all, cases) {
+  const [{ args }] = cases;
+  const servers = all.filter((server) => cases.some(({ isTls }) => isTls === server.isTls));
+  for (const peer of servers.filter(({ side }) => args && side === 'zookeeper')) {
     const work = (seconds) => alone(peer, () => measureLoad(peer, args, seconds));
     await untilCompiled([peer.child.pid], work, Number(options['warm-up']));
   }
-  const samples = Object.fromEntries(servers.map(({ side }) => [side, []]));
-  for (let round = 0; round < Number(options.rounds); round++) {
-    for (const server of round % 2 === 0 ? servers : servers.toReversed()) {
-      const measure = () =>
-        args ? measureLoad(server, args, Number(options.seconds)) : measureFanout(server, round);
-      samples[server.side].push(await alone(server, measure));
-    }
+  const samples = await inTurns(servers, Number(options.rounds), (server, round) =>
+    alone(server, () =>
+      args ? measureLoad(server, args, Number(options.seconds)) : measureFanout(server, round),
+    ),
+  );
+  for (const one of cases) {
+    const own = samples.filter((_, i) => servers[i].isTls === one.isTls);
+    report(one, own);
   }
+}
+
+/** `samples` has a list for each of `SIDES`. */
+function report({ name, goal }, samples) {
   for (const [figure, unit] of Object.entries(FIGURES)) {
-    if (samples.quoll[0][figure] === undefined) continue;
-    const lists = servers.map(({ side }) => [side, samples[side].map((one) => one[figure])]);
+    if (samples[0][0][figure] === undefined) continue;
+    const lists = SIDES.map(({ side }, i) => [side, samples[i].map((one) => one[figure])]);
     const sides = Object.fromEntries(lists);
     record(`${name}.${figure}`, unit, sides);
     const ratio = (median(sides.threads) / median(sides.quoll)).toFixed(2);
@@ -182,10 +185,12 @@ async function compare(servers, { name, args, goal }) {
   }
 }
 
-async function runGroup(directory, isTls, cases) {
+async function runCases(directory, cases) {
+  const modes = [...new Set(cases.map(({ isTls }) => isTls))];
+  const loadOf = ({ name }) => name.replace(/^tls-/, '');
   const servers = [];
   try {
-    for (const side of SIDES) {
+    for (const [side, isTls] of modes.flatMap((mode) => SIDES.map((one) => [one, mode]))) {
       const server = await start(side, directory, isTls);
       servers.push(server);
       const seconds = Number(options['warm-up']) / (side.side === 'zookeeper' ? 1 : 5);
@@ -193,9 +198,15 @@ async function runGroup(directory, isTls, cases) {
       const args = [...load(64, 2, 80), server.target];
       await alone(server, () => server.generator.measure(args, timing));
     }
-    for (const one of cases) await compare(servers, one);
-    const resident = servers.map(({ child }) => formatNumber(residentBytes(child.pid) / 1e6));
-    console.log(`| ${isTls ? 'tls-' : ''}resident | MB | ${resident.join(' | ')} | | |`);
+    for (const name of new Set(cases.map(loadOf))) {
+      const sameLoad = cases.filter((one) => loadOf(one) === name);
+      await compare(servers, sameLoad);
+    }
+    for (const isTls of modes) {
+      const own = servers.filter((server) => server.isTls === isTls);
+      const resident = own.map(({ child }) => formatNumber(residentBytes(child.pid) / 1e6));
+      console.log(`| ${isTls ? 'tls-' : ''}resident | MB | ${resident.join(' | ')} | | |`);
+    }
   } finally {
     await Promise.all(servers.map((server) => server.stop(0)));
   }
@@ -212,10 +223,8 @@ async function main() {
   const columns = ['Figure', 'Unit', ...SIDES.map(({ side }) => side), 'threads / quoll', 'Goal'];
   console.log(`${describeMachine(machineFacts(false))}\n`);
   console.log(`| ${columns.join(' | ')} |\n|${' --- |'.repeat(columns.length)}`);
-  for (const isTls of [true, false]) {
-    const cases = CASES.filter((one) => one.isTls === isTls && options.case.includes(one.name));
-    if (cases.length > 0) await runGroup(directory, isTls, cases);
-  }
+  const cases = CASES.filter(({ name }) => options.case.includes(name));
+  await runCases(directory, cases);
 }
 
 await main();

@@ -44,6 +44,7 @@ const USAGE = `npm run bench -- [options]
                        with --servers: ${namesOf(casesFor(3))}
                        with --sweep, a part (such as reads) or a point: ${namesOf(SWEEP_CASES)}
   --skip NAME          not this case; may be repeated
+  --variants           also measure some loads over TLS or without SHA instructions, in turns
   --sweep              vary value size, children and connections
   --plot FILE          the sweep as SVG
   --rounds N           rounds of each load and start (5)
@@ -67,7 +68,7 @@ function parseOptions() {
     options: {
       ...{ peer: text, server: text, rounds: text, seconds: text, keys: text, json: text },
       ...{ servers: text, markdown: text, quick: flag, busy: flag, help: flag, 'only-peer': flag },
-      ...{ sweep: flag, short: flag, plot: text, scale: text },
+      ...{ sweep: flag, variants: flag, short: flag, plot: text, scale: text },
       ...{ 'peer-version': text, 'long-rounds': text, 'warm-up': text },
       skip: { type: 'string', multiple: true },
       case: { type: 'string', multiple: true },
@@ -76,6 +77,7 @@ function parseOptions() {
   });
   if (values.peer && values.peer !== 'zookeeper') throw new Error(`unknown peer ${values.peer}`);
   if (values.plot && !values.sweep && !values.merge) throw new Error('--plot needs --sweep');
+  if (values.variants && values.server) throw new Error('--variants cannot be used with --server');
   const preset = PRESETS[['quick', 'short'].find((name) => values[name]) ?? 'full'];
   const number = (name, fallback) => positive(name, values[name], fallback);
   const servers = number('servers', 1);

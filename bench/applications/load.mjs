@@ -44,14 +44,14 @@ export class MixLoad {
    * Starts steps at `speed` times the mix's rate until `isDone(steps, seconds)`, and waits for
    * them. If the servers fall behind, the steps start late.
    */
-  async run(isDone, speed = 1) {
+  async run(isDone, speed = 1, stepsInFlight = STEPS_IN_FLIGHT_MAX) {
     const { sessions } = this;
     const everyMs = 1_000 / (this.mix.stepsPerSecond * speed);
     const startedMs = performance.now();
     const elapsedMs = () => performance.now() - startedMs;
     const flights = [];
     for (let i = 0; sessions.failure === null && !isDone(i, elapsedMs() / 1_000); i++) {
-      if (flights.length === STEPS_IN_FLIGHT_MAX) await flights.shift();
+      if (flights.length === stepsInFlight) await flights.shift();
       if (i * everyMs > elapsedMs()) await sleep(i * everyMs - elapsedMs());
       flights.push(sessions.track(this.#step(this.#begun++)));
     }

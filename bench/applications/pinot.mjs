@@ -45,5 +45,5 @@ async function prepare(sessions, scaled) {
   };
 }
 
-/** A sample is longer than usual, so that it includes a snapshot of the large tree. */
-export const pinot = { stepsPerSecond: 8, sampleFactor: 4, prepare };
+/** A sample is longer than usual, so that the median includes Quoll's frequent snapshots. */
+export const pinot = { stepsPerSecond: 8, sampleFactor: 3, prepare };

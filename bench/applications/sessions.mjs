@@ -21,6 +21,7 @@ class MixSession {
   /** Resolves to the outcome of a write, as `decodeOutcome` returns it. */
   async ask(request) {
     const isWrite = 'kind' in request;
+    if (!isWrite && this.#sessions.skipsReads) return null;
     const type = isWrite ? writeType(request) : request.type;
     const body = isWrite ? encodeWrite(request) : request.body;
     const sentMs = performance.now();
@@ -47,6 +48,8 @@ export class MixSessions {
   onReply = () => {};
   /** The first failure of the work that `track` was given. */
   failure = null;
+  /** No mix uses the result of a read, so its writes stay the same without them. */
+  skipsReads = false;
   #ports;
   #all = [];
   #tracked = new Set();

@@ -5,7 +5,8 @@
 // several is enough.
 //
 // `ownWarmUp` marks a load whose code the common warm-up does not run. A `slow` case takes fewer
-// samples: its setup, or a single request, can take a second or more.
+// samples: its setup, or a single request, can take a second or more. With `--variants`, a load's
+// `variant` (see variants.mjs) adds a row.
 
 /** Frame sizes on the wire, lengths included, for zkload's keys (/zkload/k0000000) and 100 bytes. */
 const READ_FRAMES = { requestBytes: 33, replyBytes: 192 };
@@ -56,6 +57,7 @@ const CASES = [
     echo: READ_FRAMES,
     ...THROUGHPUT,
     goals: [{ ratioAtLeast: 5 }],
+    variant: { name: 'tls', goals: [{ ratioAtLeast: 4 }] },
   },
   {
     name: 'reads-64x1',
@@ -84,6 +86,7 @@ const CASES = [
     loggedEcho: WRITE_FRAMES,
     ...THROUGHPUT,
     goals: [{ ratioAtLeast: 4 }],
+    variant: { name: 'tls', goals: [{ ratioAtLeast: 3 }] },
   },
   {
     name: 'writes-64x1',
@@ -148,6 +151,7 @@ const CASES = [
     loggedEcho: LARGE_WRITE_FRAMES,
     ...THROUGHPUT,
     goals: [{ ratioAtLeast: 2 }, { floor: 'loggedEcho', share: NEAR_FLOOR }],
+    variant: { name: 'without-sha', goals: [] },
   },
   // The last load, because its znodes stay and would slow the snapshots of later ones.
   {

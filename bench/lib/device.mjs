@@ -8,6 +8,10 @@ import { promisify } from 'node:util';
 const SECTOR_BYTES = 512;
 const SECTORS_WRITTEN_FIELD = 6;
 
+export function flushFileSystem(directory) {
+  return promisify(execFile)('sync', ['--file-system', directory]);
+}
+
 export class BlockDevice {
   #directory;
   #statPath;
@@ -24,7 +28,7 @@ export class BlockDevice {
 
   /** Flushes the file system first. The count includes the writes of all processes. */
   async bytesWritten() {
-    await promisify(execFile)('sync', ['--file-system', this.#directory]);
+    await flushFileSystem(this.#directory);
     const fields = readFileSync(this.#statPath, 'latin1').trim().split(/\s+/);
     return Number(fields[SECTORS_WRITTEN_FIELD]) * SECTOR_BYTES;
   }

@@ -1,5 +1,6 @@
 // An ensemble of `test/lib` that the benchmarks can use in place of one server of `servers.mjs`.
-import { rmSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
+import { join } from 'node:path';
 import { Ensemble } from '../../test/lib/ensemble.mjs';
 import { eventually } from '../../test/lib/waiting.mjs';
 import { untilAnswered } from './client.mjs';
@@ -88,5 +89,19 @@ export class OwnEnsemble {
 
   async stop(signal) {
     await this.#ensemble?.killAll(signal);
+  }
+}
+
+/** Calls `work` with a running ensemble of each system, whose data is in `parent` meanwhile. */
+export async function withEnsembles(systems, { root, parent, size }, work) {
+  mkdirSync(parent, { recursive: true });
+  const directory = mkdtempSync(join(parent, 'bench-ensembles-'));
+  const ensembles = systems.map((name) => new OwnEnsemble(name, root, join(directory, name), size));
+  try {
+    for (const ensemble of ensembles) await ensemble.start('/');
+    await work(ensembles);
+  } finally {
+    for (const ensemble of ensembles) await ensemble.stop('SIGKILL');
+    rmSync(directory, { recursive: true, force: true });
   }
 }

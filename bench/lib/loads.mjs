@@ -10,6 +10,7 @@ import { appendFloor, startEcho, startReplicatedEcho } from './floors.mjs';
 import { compilerSeconds } from './jvm-threads.mjs';
 import { measureNotification } from './notification.mjs';
 import { formatValue } from './stats.mjs';
+import { prepareVariants } from './variants.mjs';
 import { untilCompiled } from './warm-up.mjs';
 
 /** Several stages, because closing sessions and unpipelined requests cause recompilation. */
@@ -65,11 +66,12 @@ async function warmUpFor({ generator, options, workDir }, testCase, server) {
 }
 
 /** One sample of each participant, beginning with another one in every round. */
-async function measureRound(bench, testCase, participants, row, round) {
-  const { generator, options, progress } = bench;
+async function measureRound(bench, testCase, participants, round) {
+  const { options, progress } = bench;
   const { seconds, leadIn } = options;
   for (let i = 0; i < participants.length; i++) {
     const participant = participants[(i + round) % participants.length];
+    const { generator, row } = participant;
     checkDisk(bench.workDir);
     await participant.resume();
     const { address, pids } = participant.subject;
@@ -84,7 +86,7 @@ async function measureRound(bench, testCase, participants, row, round) {
     if (sample.serverCpu) row.kernel[participant.name]?.push(sample.kernelShare);
     row.details[participant.name].push(sample);
     const figure = formatValue(sample[testCase.metric], testCase.unit);
-    progress(`${testCase.name} ${round + 1}/${options.rounds} ${participant.name}: ${figure}`);
+    progress(`${row.case} ${round + 1}/${options.rounds} ${participant.name}: ${figure}`);
   }
 }
 
@@ -140,14 +142,32 @@ function startFloors({ options, workDir }, { echo, loggedEcho, replicatedEcho })
   ]);
 }
 
+/** The row of the case's variant, with its servers, warmed up, and their generator; or null. */
+async function startVariant(bench, testCase, usualRow) {
+  const { name, goals } = testCase.variant ?? {};
+  if (!Object.hasOwn(bench.variants, name)) return null;
+  const { title, servers, generator } = bench.variants[name];
+  await startAll({ ...bench, servers, generator });
+  for (const server of servers) await warmUpFor({ ...bench, generator }, testCase, server);
+  const names = { name: `${testCase.name}-${name}`, title: `${testCase.title}, ${title}` };
+  const row = newRow({ ...names, unit: testCase.unit, goals }, servers);
+  // A system without this variant has the same list of samples in both rows.
+  row.samples = { ...usualRow.samples, ...row.samples };
+  return { row, generator, members: servers.map(asParticipant) };
+}
+
 async function measureRounds(bench, testCase, echoes) {
-  const { servers, options, workDir, progress } = bench;
+  const { servers, generator, options, workDir, progress } = bench;
   const row = newRow(testCase, servers);
-  const participants = servers.map(asParticipant);
-  participants.push(...echoes.map(({ participant }) => participant));
+  const members = [...servers.map(asParticipant), ...echoes.map(({ participant }) => participant)];
+  const variant = await startVariant(bench, testCase, row);
+  const groups = [{ row, generator, members }, ...(variant ? [variant] : [])];
+  const participants = groups.flatMap((group) =>
+    group.members.map((one) => ({ ...one, row: group.row, generator: group.generator })),
+  );
   for (const server of servers) await warmUpFor(bench, testCase, server);
   for (let round = 0; round < options.rounds; round++) {
-    await measureRound(bench, testCase, participants, row, round);
+    await measureRound(bench, testCase, participants, round);
     if (!testCase.append) continue;
     const floor = appendFloor(workDir, options.seconds);
     const { preallocatedUs, extendingUs } = floor;
@@ -156,7 +176,7 @@ async function measureRounds(bench, testCase, echoes) {
     const figures = [preallocatedUs, extendingUs].map((us) => formatValue(us, 'µs'));
     progress(`append floor: ${figures[0]} preallocated, ${figures[1]} extending`);
   }
-  return [row];
+  return groups.map((group) => group.row);
 }
 
 function withGoalFloorsOnly(testCase) {
@@ -197,12 +217,14 @@ export function sharesServers({ kind }) {
 }
 
 export async function measureLoads(bench, cases, keep) {
+  const variants = bench.options.variants ? await prepareVariants(bench, cases) : {};
   await startAll(bench);
   for (const testCase of cases) {
     await keep(testCase, async () => {
       await startAll(bench);
-      return await MEASURE[testCase.kind](bench, testCase);
+      return await MEASURE[testCase.kind]({ ...bench, variants }, testCase);
     });
   }
-  for (const server of bench.servers) await server.stop('SIGKILL');
+  for (const { servers } of [bench, ...Object.values(variants)])
+    for (const server of servers) await server.stop('SIGKILL');
 }

@@ -1,12 +1,14 @@
 // The facts that a figure means nothing without.
 
 import { execFileSync } from 'node:child_process';
+import { existsSync, readFileSync } from 'node:fs';
 import os from 'node:os';
 import { waitFor } from '../../test/lib/waiting.mjs';
 
 /** From here on others take so much of the machine that figures say little, or nothing. */
 const BUSY_SHARE_WARN = 0.25;
 const BUSY_SHARE_REFUSE = 1;
+const CPU_INFO = '/proc/cpuinfo';
 
 function firstLine(command, args) {
   try {
@@ -22,6 +24,7 @@ export function machineFacts(withJava) {
     at: new Date().toISOString(),
     cores: os.availableParallelism(),
     cpu: os.cpus()[0]?.model.trim() ?? 'unknown',
+    hasShaNi: existsSync(CPU_INFO) && /\bsha_ni\b/.test(readFileSync(CPU_INFO, 'latin1')),
     memoryGiB: Math.round(os.totalmem() / 2 ** 30),
     kernel: `${os.type()} ${/^[\d.]*\d/.exec(os.release())?.[0] ?? os.release()}`,
     node: process.version,

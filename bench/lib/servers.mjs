@@ -74,7 +74,7 @@ export class OwnServer {
   }
 
   get address() {
-    return `127.0.0.1:${this.port}`;
+    return `127.0.0.1:${this.settings.secureClientPort ?? this.port}`;
   }
 
   wipe() {

@@ -12,7 +12,8 @@ export function monotonicMs() {
   return Number(process.hrtime.bigint()) / 1e6;
 }
 
-function snapshotFiles(directory) {
+/** The size of each, by name. */
+export function snapshotFiles(directory) {
   const files = new Map();
   for (const name of readdirSync(directory, { recursive: true })) {
     if (!/snap/i.test(name)) continue;

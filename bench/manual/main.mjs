@@ -16,8 +16,9 @@ const USAGE = `npm run bench:manual -- [options] [PART...]
 
 Measures the named parts, or else the timed ones that have no saved result for this build. Prints the
 tables, and writes them into ${PAGES.join(', ')} once every timed part
-has a result. applications, archive-requests and sites run only when they are named, and are written
-at once. Needs Node.js ${LTS}, except with --smoke.
+has a result. applications, application-bytes, archive-requests and sites run only when they are
+named. Their tables are written at once; the first two share one.
+Needs Node.js ${LTS}, except with --smoke.
 
   --write   measure nothing, and use the saved results even if their builds differ
   --fresh   discard the saved results first
@@ -25,7 +26,7 @@ at once. Needs Node.js ${LTS}, except with --smoke.
 
 Parts, with their usual minutes:
 ${Object.entries(PARTS)
-  .map(([name, { minutes }]) => `  ${name.padEnd(18)}${minutes}`)
+  .map(([name, { minutes }]) => `  ${name.padEnd(20)}${minutes}`)
   .join('\n')}
 `;
 

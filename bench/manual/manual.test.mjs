@@ -5,7 +5,7 @@ import { machineFacts } from '../lib/machine.mjs';
 import { parseFigures } from './measure.mjs';
 import { fill, PAGES, SECTIONS, sectionsOf } from './pages.mjs';
 import { PARTS, TIMED_PARTS } from './parts.mjs';
-import { figuresOf, TABLES, tableText } from './tables.mjs';
+import { figuresOf, sourcesOf, TABLES, tableText } from './tables.mjs';
 
 const read = (path) => readFileSync(new URL(`../../${path}`, import.meta.url), 'utf8');
 const published = PAGES.map(read).join('');
@@ -19,7 +19,7 @@ function resultOf(name, unit, samples) {
 }
 
 test('every row comes from a part, and every part fills a row', () => {
-  const sources = Object.values(TABLES).flatMap(({ rows }) => Object.values(rows));
+  const sources = Object.values(TABLES).flatMap(sourcesOf);
   const parts = new Set(sources.map((source) => source.split('/')[0]));
   expect([...parts].sort()).toEqual(Object.keys(PARTS).sort());
   expect(figuresOf('failover')).toEqual(['leader-killed', 'leader-hangs']);
@@ -72,37 +72,61 @@ test('a cell of round trips has both systems', () => {
   expect(tableText(TABLES.roundTrips, { sites })).toContain('| Write | 0.0 / 2.1 | 1.0 / 2.1 |');
 });
 
-test('a row of an application has both systems, and their payload once', () => {
-  const sides = Object.keys(TABLES.applications.columns).flatMap((column, i) => [
-    [`${column}.quoll`, [i + 1.234]],
-    [`${column}.zookeeper`, [10 * i]],
-  ]);
-  const applications = resultOf('solr', '', Object.fromEntries(sides));
-  expect(sectionsOf({ applications }).applications).toContain(
-    '| Solr | 1.23 | 2.23 / 10 | 3.23 / 20 | 4.23 / 30 | 5.23 / 40 |\n\nMeasured with Quoll 1 ',
-  );
+const applications = resultOf('solr', '', {
+  'payload.quoll': [1.234],
+  'payload.zookeeper': [1.234],
+  'cpu.quoll': [31, 30, 34],
+  'cpu.zookeeper': [40],
+  'p99.quoll': [5, 19, 6],
+  'p99.zookeeper': [7],
+});
+const bytes = resultOf('solr', '', { 'written.quoll': [2.345], 'written.zookeeper': [1.2] });
+
+test('a row of an application has the medians of both systems, and their payload once', () => {
+  const text = sectionsOf({ applications, 'application-bytes': bytes }).applications;
+  expect(text).toContain('| Solr | 1.23 | 31 / 40 | 6 (5 to 19) / 7 | 2.35 / 1.2 |\n\n');
+  expect(text).toContain('Measured with Quoll 1 ');
+});
+
+test("the applications' table and method are written together, and need both parts", () => {
+  expect(sectionsOf({ applications })).toEqual({});
+  expect(sectionsOf({ 'application-bytes': bytes })).toEqual({});
+  expect(sectionsOf({ applications, 'application-bytes': { ...bytes, version: '0' } })).toEqual({
+    applications: expect.stringContaining('counted with Quoll 0 '),
+    applicationsMethod: expect.stringContaining('whole intervals'),
+  });
+});
+
+test('the rows of one server, with and without TLS or SHA, come from one run', () => {
+  const parts = sourcesOf(TABLES.standalone).map((source) => source.split('/')[0]);
+  expect(new Set(parts).size).toBe(1);
+});
+
+test.each([true, false])('the table says if the CPU lacks SHA instructions: %s', (hasShaNi) => {
+  const loads = { ...timed.loads, machine: { ...machine, hasShaNi } };
+  expect(sectionsOf({ ...timed, loads }).standalone.includes('has no SHA')).toBe(!hasShaNi);
 });
 
 test('results of two machines or versions are not mixed', () => {
   for (const change of [{ version: '2' }, { machine: { ...machine, cpu: 'another' } }])
-    expect(() => sectionsOf({ ...timed, tls: { ...timed.tls, ...change } })).toThrow(
+    expect(() => sectionsOf({ ...timed, bursts: { ...timed.bursts, ...change } })).toThrow(
       'several setups',
     );
 });
 
 test('a result from another Node.js than the LTS is not published', () => {
-  const tls = { ...timed.tls, machine: { ...machine, node: 'v20.19.0' } };
-  expect(() => sectionsOf({ ...timed, tls })).toThrow('the result of tls is from v20.19.0');
+  const bursts = { ...timed.bursts, machine: { ...machine, node: 'v20.19.0' } };
+  expect(() => sectionsOf({ ...timed, bursts })).toThrow('the result of bursts is from v20.19.0');
 });
 
 test('the timed tables are replaced together, and those of a separate part by themselves', () => {
-  const counted = { 'archive-requests': { ...timed.tls, version: '0' } };
+  const counted = { 'archive-requests': { ...timed.bursts, version: '0' } };
   const ofSites = ['sitesHeadline', 'roundTrips', 'sites'];
-  const separate = [...ofSites, 'requests', 'applications'];
+  const separate = [...ofSites, 'requests', 'applications', 'applicationsMethod'];
   expect(Object.keys(sectionsOf(timed))).toEqual(
     SECTIONS.filter((name) => !separate.includes(name)),
   );
-  expect(Object.keys(sectionsOf({ sites: timed.tls }))).toEqual(ofSites);
+  expect(Object.keys(sectionsOf({ sites: timed.bursts }))).toEqual(ofSites);
   expect(sectionsOf({ loads: timed.loads, ...counted })).toEqual({
     requests: expect.stringMatching(/\n\nCounted with Quoll 0\.$/),
   });

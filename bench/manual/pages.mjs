@@ -2,13 +2,18 @@
 import { requireLts } from '../lib/lts.mjs';
 import { describeHardware } from '../lib/machine.mjs';
 import { TIMED_PARTS } from './parts.mjs';
-import { PEERS, TABLES, tableText } from './tables.mjs';
-import { TEXTS } from './texts.mjs';
+import { PEERS, sourcesOf, TABLES, tableText } from './tables.mjs';
+import { APPLICATIONS_METHOD, TEXTS } from './texts.mjs';
 
 export const PAGES = ['README.md', 'docs/benchmarks.md', 'bench/results.md'];
-export const SECTIONS = ['machine', ...Object.keys(TEXTS), ...Object.keys(TABLES)];
+export const SECTIONS = [
+  'machine',
+  ...Object.keys(TEXTS),
+  ...Object.keys(TABLES),
+  'applicationsMethod',
+];
 
-const partsOf = ({ rows }) => Object.values(rows).map((source) => source.split('/')[0]);
+const partsOf = (table) => sourcesOf(table).map((source) => source.split('/')[0]);
 
 function machineText(results) {
   const setups = TIMED_PARTS.map((name) => {
@@ -33,9 +38,9 @@ export function sectionsOf(results) {
   const sections = Object.fromEntries(texts.map(([name, textOf]) => [name, textOf(results)]));
   for (const [name, table] of Object.entries(TABLES)) {
     if (!partsOf(table).every(isReady)) continue;
-    const note = table.note === undefined ? '' : `\n\n${table.note(results)}`;
-    sections[name] = tableText(table, results) + note;
+    sections[name] = `${tableText(table, results)}\n\n${table.note?.(results) ?? ''}`.trimEnd();
   }
+  if ('applications' in sections) sections.applicationsMethod = APPLICATIONS_METHOD;
   return sections;
 }
 

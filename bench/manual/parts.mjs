@@ -11,13 +11,16 @@ export const FAILOVERS = { killed: 9, hung: 5 };
 /** Short, because every sample restarts a server, and elections are rare in any JVM. */
 export const FAILOVER_WARM_UP_SECONDS = 1;
 export const ROUND_TRIP_MS = 150;
-/** Hides the SHA instructions of x86-64 from OpenSSL: bit 29 of the second capability vector. */
-export const SHA_MASK = '~0x0:~0x20000000';
+/** How long the servers have run before the light loads are measured. */
+export const AGE_MINUTES = 20;
 
 function run(minutes, servers, names, sampling = '--rounds 5 --long-rounds 3') {
   return {
     minutes,
-    command: [...words(`run.mjs --busy --peer zookeeper --servers ${servers}`), ...cases(names)],
+    command: [
+      ...words(`run.mjs --busy --variants --peer zookeeper --servers ${servers}`),
+      ...cases(names),
+    ],
     args: words(`--short ${sampling}`),
     smoke: words('--quick --seconds 0.1 --warm-up 0.1 --scale 0.02 --keys 2000'),
   };
@@ -29,11 +32,10 @@ function script(minutes, command, args, smoke) {
 
 export const PARTS = {
   loads: run(
-    4,
+    6,
     1,
     'reads-64x16 reads-1x1 writes-64x16 writes-64x1 writes-1x1 multis-64x4 reads-100kb writes-100kb',
   ),
-  'without-sha': { ...run(1.5, 1, 'writes-100kb'), env: { OPENSSL_ia32cap: SHA_MASK } },
   bursts: run(2, 1, 'fanout registry sessions'),
   ensemble: run(
     5,
@@ -47,19 +49,13 @@ export const PARTS = {
     `--warm-up ${FAILOVER_WARM_UP_SECONDS} --rounds ${FAILOVERS.killed} --long-rounds ${FAILOVERS.hung}`,
   ),
   everyday: script(
-    10,
+    AGE_MINUTES + 8,
     'everyday.mjs --servers 3 --loads 0:0,60:20,3000:0,3000:300,30000:0',
-    '--seconds 30',
-    '--seconds 0.5 --warm-up 0.1',
+    `--seconds 30 --age ${AGE_MINUTES}`,
+    '--seconds 0.5 --warm-up 0.1 --age 0.01',
   ),
   memory: run(3.5, 3, 'memory'),
   million: run(2.5, 1, 'start million restart-kill'),
-  tls: script(
-    1.5,
-    'tls.mjs',
-    '--warm-up 20 --rounds 3 --handshakes 2000',
-    '--warm-up 0.1 --rounds 1 --seconds 0.1 --handshakes 10',
-  ),
   threads: {
     minutes: 2.5,
     command: [
@@ -95,10 +91,19 @@ export const PARTS = {
   },
   applications: {
     ...script(
-      10,
+      13,
       'applications.mjs --servers 3',
-      '--seconds 12 --warm-up 30',
+      '--seconds 10 --rounds 3 --warm-up 30',
       '--seconds 0.2 --warm-up 0.1 --scale 0.01',
+    ),
+    isSeparate: true,
+  },
+  'application-bytes': {
+    ...script(
+      10,
+      'application-bytes.mjs',
+      '--seconds 10',
+      '--seconds 0.1 --scale 0.01 --log-kb 1024',
     ),
     isSeparate: true,
   },

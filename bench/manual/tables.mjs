@@ -2,14 +2,22 @@
 import { ZOOKEEPER_VERSION } from '../lib/servers.mjs';
 import { formatNumber, median } from '../lib/stats.mjs';
 import { ROUND_TRIP_MS } from './parts.mjs';
-import { applicationsNote, headlineNote, heapNote, RANGE_MAX, sitesNote } from './texts.mjs';
+import {
+  applicationsNote,
+  headlineNote,
+  heapNote,
+  RANGE_MAX,
+  shaNote,
+  sitesNote,
+} from './texts.mjs';
 
 export const PEERS = { quoll: 'Quoll', zookeeper: `ZooKeeper ${ZOOKEEPER_VERSION}` };
 const comparison = (rows) => ({ columns: PEERS, ratio: ['quoll', 'zookeeper'], rows });
 
 /**
  * `rows` maps a title to `PART/FIGURE`, and `note(results)` follows the table. `cellOf(figure,
- * column)` replaces the usual cells. See pages.mjs.
+ * column)` replaces the usual cells. The part `joined` adds the samples of its figure of the same
+ * name to each row. See pages.mjs.
  */
 export const TABLES = {
   headline: {
@@ -29,19 +37,22 @@ export const TABLES = {
       'Memory of a server with a million znodes, after a load': 'memory/memory.loaded',
     },
   },
-  standalone: comparison({
-    'Reads, 64 × 16': 'loads/reads-64x16',
-    'Read latency, 1 × 1': 'loads/reads-1x1',
-    'Writes, 64 × 16': 'loads/writes-64x16',
-    'Writes, 64 × 1': 'loads/writes-64x1',
-    'Write latency, 1 × 1': 'loads/writes-1x1',
-    'Multis of ten writes, 64 × 4': 'loads/multis-64x4',
-    'Reads of 100 kB, 15 × 2': 'loads/reads-100kb',
-    'Writes of 100 kB, 15 × 2': 'loads/writes-100kb',
-    'The same without SHA instructions': 'without-sha/writes-100kb',
-    'Reads over TLS, 64 × 16': 'tls/reads',
-    'Writes over TLS, 64 × 16': 'tls/writes',
-  }),
+  standalone: {
+    ...comparison({
+      'Reads, 64 × 16': 'loads/reads-64x16',
+      'Read latency, 1 × 1': 'loads/reads-1x1',
+      'Writes, 64 × 16': 'loads/writes-64x16',
+      'Writes, 64 × 1': 'loads/writes-64x1',
+      'Write latency, 1 × 1': 'loads/writes-1x1',
+      'Multis of ten writes, 64 × 4': 'loads/multis-64x4',
+      'Reads of 100 kB, 15 × 2': 'loads/reads-100kb',
+      'Writes of 100 kB, 15 × 2': 'loads/writes-100kb',
+      'The same without SHA instructions': 'loads/writes-100kb-without-sha',
+      'Reads over TLS, 64 × 16': 'loads/reads-64x16-tls',
+      'Writes over TLS, 64 × 16': 'loads/writes-64x16-tls',
+    }),
+    note: shaNote,
+  },
   ensemble: comparison({
     'Reads, 66 × 16': 'ensemble/reads-66x16',
     'Reads, 66 × 1': 'ensemble/reads-66x1',
@@ -64,16 +75,16 @@ export const TABLES = {
   }),
   applications: {
     columns: {
-      payload: 'Payload, MB',
+      payload: 'Payload, kB/s',
       cpu: 'CPU, % of a core',
       p99: 'p99 latency, ms',
-      written: 'Written to disk, MB',
-      snapshots: 'Snapshots',
+      written: 'Disk writes / payload',
     },
+    joined: 'application-bytes',
     // Both systems get the same payload.
     cellOf: ({ samples }, column) =>
       (column === 'payload' ? ['quoll'] : Object.keys(PEERS))
-        .map((system) => valuesText(samples[`${column}.${system}`], '', 3))
+        .map((system) => cell({ samples, unit: '' }, `${column}.${system}`))
         .join(' / '),
     note: applicationsNote,
     rows: {
@@ -186,9 +197,15 @@ export const TABLES = {
   },
 };
 
+/** Every `PART/FIGURE` that a table needs. */
+export function sourcesOf({ rows, joined }) {
+  const own = Object.values(rows);
+  return joined ? [...own, ...own.map((source) => `${joined}/${source.split('/')[1]}`)] : own;
+}
+
 /** The figures that the tables take from a part. */
 export function figuresOf(part) {
-  const sources = Object.values(TABLES).flatMap(({ rows }) => Object.values(rows));
+  const sources = Object.values(TABLES).flatMap(sourcesOf);
   const own = sources.filter((source) => source.startsWith(`${part}/`));
   return [...new Set(own.map((source) => source.slice(part.length + 1)))];
 }
@@ -218,15 +235,16 @@ function cell({ samples: sides, unit }, side) {
 }
 
 /** A row that has not been measured is left out. */
-export function tableText({ columns, ratio, rows, cellOf = cell }, results) {
+export function tableText({ columns, ratio, rows, joined, cellOf = cell }, results) {
   const head = ['Case', ...Object.values(columns), ...(ratio ? ['Ratio'] : [])];
   const lines = [head, head.map(() => '---')];
   for (const [title, source] of Object.entries(rows)) {
     const [part, name] = source.split('/');
     const figure = results[part]?.figures[name];
-    if (figure === undefined) continue;
-    const { samples } = figure;
-    const cells = Object.keys(columns).map((side) => cellOf(figure, side));
+    const added = joined ? results[joined]?.figures[name] : {};
+    if (figure === undefined || added === undefined) continue;
+    const samples = { ...figure.samples, ...added.samples };
+    const cells = Object.keys(columns).map((side) => cellOf({ ...figure, samples }, side));
     const [over, under] = ratio?.map((side) => median(samples[side])) ?? [];
     lines.push([title, ...cells, ...(ratio ? [`${formatNumber(over / under)}×`] : [])]);
   }
