@@ -195,7 +195,10 @@ function ownServer(d: Derivation, { servers }: EnsembleText): NamedServer | null
     text = d.readFile(path);
   } catch (error) {
     const reason = error instanceof Error ? error.message : String(error);
-    const cure = `create it with this server's id (one of ${ids}), such as ${servers[0]?.id}`;
+    const isDenied = error instanceof Error && 'code' in error && error.code === 'EACCES';
+    const cure = isDenied
+      ? "run this as the server's user, who must be able to read it"
+      : `create it with this server's id (one of ${ids}), such as ${servers[0]?.id}`;
     report(d, 'error', 'dataDir', `cannot read ${path}: ${reason}; ${cure}`);
     return null;
   }

@@ -1,4 +1,4 @@
-import { existsSync } from 'node:fs';
+import { existsSync, statSync } from 'node:fs';
 import { isIP } from 'node:net';
 import type { Command } from 'commander';
 import { addressText } from '../../base/format.ts';
@@ -60,6 +60,7 @@ async function setListedServers(
   const config = loadWithoutMyid(file, loaded);
   if (config === null || existsSync(`${config.dataDir}/myid`)) throw error;
   if (command.name() !== 'status') {
+    if (!isKnownMissing(`${config.dataDir}/myid`)) throw error;
     const advice = adviceIfDeleted(`quoll status --config ${shellWord(file)}`);
     throw new InvocationError(`${error.message}. ${advice}`);
   }
@@ -74,6 +75,15 @@ async function setListedServers(
   await setTlsDefaults(command, config, addressText(first));
   setDefault(command, 'server', peers.map(addressText).join());
   return {};
+}
+
+/** False for a path in a directory that this user may not enter. */
+function isKnownMissing(path: string): boolean {
+  try {
+    return statSync(path, { throwIfNoEntry: false }) === undefined;
+  } catch (error) {
+    return (error as NodeJS.ErrnoException).code !== 'EACCES';
+  }
 }
 
 /** A flag wins over a variable, and QUOLL_SERVER wins over QUOLL_CONFIG. */

@@ -1,4 +1,12 @@
-import { mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import {
+  chmodSync,
+  existsSync,
+  mkdirSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs';
 import { join, relative } from 'node:path';
 import { afterEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { shellWord } from '../../base/shell-word.ts';
@@ -158,6 +166,20 @@ it.each([true, false])('a copied or edited file authorizes; 0.6.0: %s', async (i
   writeFileSync(file, [...shared, ...STAGING].join('\n'));
   for (const one of [copy, file]) expect(await quoll('sessions', one)).toMatchObject({ code: 0 });
   expect(readFileSync(localAccessPath(dataDir), 'utf8')).toMatch(/^.+\n.+\n$/);
+});
+
+it('tells a data directory that the user cannot read from a deleted one', async (context) => {
+  const dataDir = newDirectory();
+  const file = configFile([`dataDir=${escapePath(dataDir)}`, 'clientPort=1', ...STAGING]);
+  expect((await quoll('ls /', file)).err).toMatch(/create it .* has vanished/);
+  writeFileSync(join(dataDir, 'myid'), '1');
+  chmodSync(dataDir, 0);
+  onTestFinished(() => chmodSync(dataDir, 0o700));
+  context.skip(existsSync(join(dataDir, 'myid')), 'file modes do not restrict this user');
+  const { code, err } = await quoll('ls /', file);
+  expect(code).toBe(2);
+  expect(err).toContain("run this as the server's user");
+  expect(err).not.toMatch(/create it|has vanished/);
 });
 
 it('takes TLS from the file behind NAT and without myid, unless QUOLL_TLS=false', async () => {
