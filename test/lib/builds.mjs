@@ -35,7 +35,7 @@ export const releasedLevel = 6;
 
 /** No release's bundles need these. With their dependencies, they are most of an installation. */
 const TEST_TOOLS =
-  /^(@(arethetypeswrong|biomejs|opentelemetry|redis|types)\/.*|fast-check|playwright-core|publint|typescript|vitest)$/;
+  /^(@(arethetypeswrong|biomejs|opentelemetry|redis|types)\/.*|fast-check|fflate|playwright-core|publint|typescript|vitest)$/;
 
 /** A new, empty directory under .tmp/. The caller removes it. */
 export function scratchDirectory(name) {

@@ -7,9 +7,10 @@ import { join } from 'node:path';
 import { connect } from '../../dist/client.js';
 import { quoll, runQuoll } from '../lib/commands.mjs';
 import { Ensemble } from '../lib/ensemble.mjs';
-import { fourLetterWord, projectRoot } from '../lib/servers.mjs';
+import { fourLetterWord } from '../lib/servers.mjs';
 import { test } from '../lib/testing.mjs';
 import { eventually } from '../lib/waiting.mjs';
+import { unpackRelease } from '../release/packs.mjs';
 
 const INT_MAX = 2 ** 31 - 1;
 const INT_MIN = -(2 ** 31);
@@ -93,7 +94,8 @@ async function start() {
   await ensemble.addMember(JOINED, 'joined');
   await ensemble.addMember(COPY, 'standalone');
   for (const member of ensemble.members.values()) ensemble.configure(member);
-  const backup = join(projectRoot, 'test/release/testdata/aaaac7ce/backup.qsnap');
+  unpackRelease('aaaac7ce', file('recording'));
+  const backup = file('recording/backup.qsnap');
   await quoll(['restore', backup, '--above', `${LATE_ZXID}`, '--into', dataOf(VOTER)]);
   await ensemble.startAll([VOTER, OBSERVER, JOINED]);
   const input = JSON.stringify({ format: 'quoll-subtree', version: 2, root: '/max', znodes });

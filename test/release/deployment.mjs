@@ -1,4 +1,4 @@
-// The servers whose data directories are pinned, and the storage of those directories in git.
+// The servers whose data directories are pinned, and the storage of those directories.
 import { randomBytes, randomInt } from 'node:crypto';
 import {
   mkdirSync,
@@ -10,11 +10,10 @@ import {
 } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import { brotliCompressSync, brotliDecompressSync, constants } from 'node:zlib';
-import { projectRoot, scratchDirectory } from '../lib/builds.mjs';
+import { scratchDirectory } from '../lib/builds.mjs';
 import { Ensemble } from '../lib/ensemble.mjs';
 import { packDirectory, unpackDirectory } from '../lib/packed-directory.mjs';
 
-export const testdata = join(projectRoot, 'test/release/testdata');
 export const voters = ['member-1', 'member-2', 'member-3'];
 export const layouts = {
   standalone: ['standalone'],
@@ -54,7 +53,7 @@ export function layoutsOf(commit) {
 
 const archiveKey = Buffer.from('a key for test data, not secret.').toString('base64');
 const isArchived = (name) => name === 'archived' || name === 'encrypted';
-const packedArchive = (commit, name) => join(testdata, commit, `${name}-archive.json`);
+const packedArchive = (recording, name) => join(recording, `${name}-archive.json`);
 
 /** No session expires and no znode is reaped while trees are compared. */
 export const stableSettings = {
@@ -160,21 +159,23 @@ export class Deployment {
   }
 
   /** Compresses each file: log segments are preallocated and mostly zeros. */
-  save(commit) {
+  save(recording) {
     const options = { params: { [constants.BROTLI_PARAM_QUALITY]: 5 } };
     const compress = (path, bytes) =>
       writeFileSync(`${path}.br`, brotliCompressSync(bytes, options), { mode: 0o600 });
     for (const name of this.names) {
-      copyFiles(this.dataDirectory(name), join(testdata, commit, name), compress);
-      if (isArchived(name)) packDirectory(this.archiveDirectory(name), packedArchive(commit, name));
+      copyFiles(this.dataDirectory(name), join(recording, name), compress);
+      if (isArchived(name))
+        packDirectory(this.archiveDirectory(name), packedArchive(recording, name));
     }
   }
 
-  restore(commit) {
+  /** `recording` is a directory that `save` or `unpackRelease` has filled. */
+  restore(recording) {
     for (const name of this.names) {
-      copyFiles(join(testdata, commit, name), this.dataDirectory(name), writeExpanded);
+      copyFiles(join(recording, name), this.dataDirectory(name), writeExpanded);
       if (isArchived(name)) {
-        unpackDirectory(packedArchive(commit, name), this.archiveDirectory(name));
+        unpackDirectory(packedArchive(recording, name), this.archiveDirectory(name));
       }
     }
   }

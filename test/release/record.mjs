@@ -1,4 +1,4 @@
-// Writes testdata/COMMIT with the build of that commit: data directories, the trees and sessions
+// Writes testdata/COMMIT.zip with the build of that commit: data directories, the trees and sessions
 // in them, a backup, archives, subtree dumps, tenant policies, an undo's source and the public surface.
 // Needs Debian's ZooKeeper.
 //   node test/release/record.mjs [COMMIT]
@@ -20,7 +20,8 @@ import { fourLetterWord } from '../lib/servers.mjs';
 import { TcpProxy } from '../lib/tcp-proxy.mjs';
 import { eventually } from '../lib/waiting.mjs';
 import { Connection } from '../lib/wire.mjs';
-import { Deployment, layouts, layoutsOf, testdata } from './deployment.mjs';
+import { Deployment, layouts, layoutsOf } from './deployment.mjs';
+import { packRelease } from './packs.mjs';
 import { connectWith, leaveRecipes } from './recipes.mjs';
 import { recordUndo } from './saved-undo.mjs';
 import { serviceOf } from './service.mjs';
@@ -31,14 +32,15 @@ import { owner, populate, syncedTree } from './tree.mjs';
 const commit = process.argv[2] ?? releasedCommit;
 assert.match(commit, /^[0-9a-f]{7,40}$/, 'the argument must be a commit hash');
 const build = buildRelease(commit);
-const backup = join(testdata, commit, 'backup.qsnap');
+const recording = mkdtempSync(join(tmpdir(), 'quoll-recording-'));
+const backup = join(recording, 'backup.qsnap');
 
 /** One entry per line, so that the files can be searched. */
 function writeTable(name, table) {
   const lines = Object.entries(table).map((row) =>
     row.map((cell) => JSON.stringify(cell)).join(': '),
   );
-  writeFileSync(join(testdata, commit, `${name}.json`), `{\n${lines.join(',\n')}\n}\n`);
+  writeFileSync(join(recording, `${name}.json`), `{\n${lines.join(',\n')}\n}\n`);
 }
 
 async function run(...args) {
@@ -54,7 +56,7 @@ function withDeployment(names, body) {
 
 function withRecorded(layout, body) {
   return withDeployment(layouts[layout], (deployment) => {
-    deployment.restore(commit);
+    deployment.restore(recording);
     return body(deployment);
   });
 }
@@ -241,7 +243,7 @@ const recipes = {
     const [library, zk] = await connectWith(build, port);
     await leaveRecipes(library, zk);
     const sessions = { '/log': await populate(port, '/log') };
-    const dump = ['dump', '/log', join(testdata, commit, 'dump.json')];
+    const dump = ['dump', '/log', join(recording, 'dump.json')];
     await run(...dump, '--server', `127.0.0.1:${port}`, '--auth', `digest:${owner}`);
     const stream = zk.changes('/streamed');
     await zk.create('/streamed', 'before');
@@ -281,9 +283,9 @@ const recipes = {
     const [port] = await deployment.start();
     const sessions = { '/log': await populate(port, '/log') };
     const server = ['--server', `127.0.0.1:${port}`];
-    const dump = ['dump', '/log', join(testdata, commit, 'exact-dump.json'), '--exact'];
+    const dump = ['dump', '/log', join(recording, 'exact-dump.json'), '--exact'];
     await run(...dump, ...server, '--auth', 'digest:super:admin');
-    await leaveTenants(run, join(testdata, commit, 'policy.yaml'), server);
+    await leaveTenants(run, join(recording, 'policy.yaml'), server);
     await deployment.stop('SIGTERM');
     return sessions;
   },
@@ -292,8 +294,8 @@ const recipes = {
     const [port] = await deployment.start();
     const sessions = { '/log': await populate(port, '/log') };
     const server = ['--server', `127.0.0.1:${port}`];
-    await leaveTenants(run, join(testdata, commit, 'policy.yaml'), server);
-    await leaveSlowedTenants(run, join(testdata, commit, 'slow-policy.yaml'), server);
+    await leaveTenants(run, join(recording, 'policy.yaml'), server);
+    await leaveSlowedTenants(run, join(recording, 'slow-policy.yaml'), server);
     await deployment.stop('SIGTERM');
     return sessions;
   },
@@ -335,13 +337,11 @@ const recipes = {
   },
 };
 
-rmSync(join(testdata, commit), { recursive: true, force: true });
-mkdirSync(join(testdata, commit), { recursive: true });
 writeTable('surface', await surfaceOf(build));
 for (const layout of layoutsOf(commit)) {
   await withDeployment(layouts[layout], async (deployment) => {
     writeTable(`${layout}-sessions`, await recipes[layout](deployment));
-    deployment.save(commit);
+    deployment.save(recording);
     const tree = lastServedTrees[layout] ?? (await syncedTree((await deployment.start())[0]));
     writeTable(`${layout}-tree`, tree);
   });
@@ -349,9 +349,11 @@ for (const layout of layoutsOf(commit)) {
 await withDeployment(layouts.standalone, async (deployment) => {
   const [port] = await deployment.start();
   const { file, contents } = await recordUndo(build, port, deployment.dataDirectory('standalone'));
-  writeFileSync(join(testdata, commit, 'saved.undo.br'), brotliCompressSync(file));
+  writeFileSync(join(recording, 'saved.undo.br'), brotliCompressSync(file));
   writeTable('undone', { contents });
 });
 writeTable('service', await withRecorded('ensemble', (all) => serviceOf(build, all)));
+packRelease(commit, recording);
+rmSync(recording, { recursive: true });
 // The client that left the recipes' znodes still looks for its server.
 process.exit(0);

@@ -7,11 +7,12 @@ import { dirname, join } from 'node:path';
 import { brotliDecompressSync } from 'node:zlib';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { ExitCode } from '../../src/cli/exit-code.ts';
-import { buildWorkingTree, releasedCommits } from '../lib/builds.mjs';
+import { buildWorkingTree, releasedCommits, scratchDirectory } from '../lib/builds.mjs';
 import { freePort, writeConfig } from '../lib/servers.mjs';
 import { eventually } from '../lib/waiting.mjs';
 import { Connection, Flag, OpCode, Reader } from '../lib/wire.mjs';
-import { canOverlap, Deployment, layouts, layoutsOf, testdata } from './deployment.mjs';
+import { canOverlap, Deployment, layouts, layoutsOf } from './deployment.mjs';
+import { testdata, unpackRelease } from './packs.mjs';
 import { connectWith, continueRecipes } from './recipes.mjs';
 import { undoneContents, undoneRoot } from './saved-undo.mjs';
 import { serviceOf } from './service.mjs';
@@ -69,19 +70,28 @@ test('a new process accepts the code cache of a server that has changed its V8 f
 });
 
 test('every release is pinned', () => {
-  expect(readdirSync(testdata).sort()).toEqual(releasedCommits.toSorted());
+  expect(readdirSync(testdata).sort()).toEqual(
+    releasedCommits.map((commit) => `${commit}.zip`).sort(),
+  );
 });
 
 describe.each(releasedCommits)('release %s', (commit) => {
   // The first release had no HTTP port, backup, import or take-over.
   const isFirst = commit === releasedCommits[0];
   const layoutNames = layoutsOf(commit);
-  const pinned = (name) => JSON.parse(readFileSync(join(testdata, commit, `${name}.json`), 'utf8'));
+  let recording;
+  beforeAll(() => {
+    recording = scratchDirectory('recording');
+    unpackRelease(commit, recording);
+    return () => rmSync(recording, { recursive: true, force: true });
+  }, 120_000);
+
+  const pinned = (name) => JSON.parse(readFileSync(join(recording, `${name}.json`), 'utf8'));
 
   function restored(names, onFinished = onTestFinished) {
     const deployment = new Deployment(build.binary, names);
     onFinished(() => deployment.dispose());
-    deployment.restore(commit);
+    deployment.restore(recording);
     return deployment;
   }
 
@@ -99,7 +109,7 @@ describe.each(releasedCommits)('release %s', (commit) => {
     test('a backup file restores every znode and stat', async () => {
       const deployment = new Deployment(build.binary, layouts.restored);
       onTestFinished(() => deployment.dispose());
-      const file = join(testdata, commit, 'backup.qsnap');
+      const file = join(recording, 'backup.qsnap');
       const into = deployment.dataDirectory('restored');
       expect(await quoll(build, 'restore', file, '--into', into)).toMatchObject({ code: 0 });
       const [port] = await deployment.start();
@@ -122,7 +132,7 @@ describe.each(releasedCommits)('release %s', (commit) => {
       const deployment = new Deployment(build.binary, layouts.standalone);
       onTestFinished(() => deployment.dispose());
       const [port] = await deployment.start();
-      const load = ['load', join(testdata, commit, 'dump.json'), '--persist-ephemerals'];
+      const load = ['load', join(recording, 'dump.json'), '--persist-ephemerals'];
       const connection = ['--server', `127.0.0.1:${port}`, '--auth', `digest:${owner}`];
       expect(await quoll(build, ...load, ...connection)).toMatchObject({ code: 0 });
       const contents = (tree) =>
@@ -182,7 +192,7 @@ describe.each(releasedCommits)('release %s', (commit) => {
         quoll(build, 'tenants', ...args, '--server', `127.0.0.1:${port}`, '--auth', SUPER_USER);
       const stored = JSON.parse((await run('show', '--json')).stdout);
       expect(await run('off')).toMatchObject({ code: 0 });
-      const file = join(testdata, commit, 'policy.yaml');
+      const file = join(recording, 'policy.yaml');
       expect(await run('apply', file, '--yes')).toMatchObject({ code: 0 });
       expect(JSON.parse((await run('show', '--json')).stdout)).toEqual(stored);
       await expectPolicyEnforced(port);
@@ -192,7 +202,7 @@ describe.each(releasedCommits)('release %s', (commit) => {
       const deployment = new Deployment(build.binary, layouts.standalone);
       onTestFinished(() => deployment.dispose());
       const [port] = await deployment.start();
-      const load = ['load', join(testdata, commit, 'exact-dump.json'), '--persist-ephemerals'];
+      const load = ['load', join(recording, 'exact-dump.json'), '--persist-ephemerals'];
       const connection = ['--server', `127.0.0.1:${port}`, '--auth', SUPER_USER];
       expect(await quoll(build, ...load, ...connection)).toMatchObject({ code: 0 });
       // Zxids and ephemeral owners belong to the ensemble, so a dump does not carry them.
@@ -219,7 +229,7 @@ describe.each(releasedCommits)('release %s', (commit) => {
       expect(previous).toEqual({ ...stored, paths: { ...stored.paths, '/teams/shop': limits } });
       expect(await run('rollback', '--yes')).toMatchObject({ code: 0 });
       expect(await shown()).toEqual(previous);
-      const file = join(testdata, commit, 'slow-policy.yaml');
+      const file = join(recording, 'slow-policy.yaml');
       expect(await run('apply', file, '--yes')).toMatchObject({ code: 0 });
       expect(await shown()).toEqual(stored);
       await expectPolicyEnforced(port);
@@ -240,7 +250,7 @@ describe.each(releasedCommits)('release %s', (commit) => {
     test('the saved source of an undo restores its subtree', async () => {
       const [port] = await restored(layouts.standalone).start();
       const file = join(build.root, `${commit}.undo`);
-      const packed = readFileSync(join(testdata, commit, 'saved.undo.br'));
+      const packed = readFileSync(join(recording, 'saved.undo.br'));
       writeFileSync(file, brotliDecompressSync(packed));
       const undo = ['undo', undoneRoot, '--from', file, '--yes'];
       const connection = ['--server', `127.0.0.1:${port}`, '--auth', SUPER_USER];
