@@ -1,5 +1,6 @@
 import fc from 'fast-check';
 import { beforeEach, describe, expect, it } from 'vitest';
+import { POOLED_BYTES_MIN } from '../../base/buffer-pool.ts';
 import type { Stream } from '../../io/network.ts';
 import { NodeCiphers } from '../../io/node/crypto/ciphers.ts';
 import { NodeSecrets } from '../../io/node/crypto/secrets.ts';
@@ -108,6 +109,23 @@ describe('an encrypted connection', () => {
     expect(dialler.heard).toBe('welcome');
     const sent = recorded.map((bytes) => new TextDecoder('latin1').decode(bytes)).join('');
     expect(sent).not.toContain('hello');
+  });
+
+  it('does not reuse the memory of records that the socket has not sent', () => {
+    begin([KEY], [KEY]);
+    dialler.stream.write(bytesOf('hello'));
+    carry();
+    const unsent: Uint8Array[] = [];
+    dialler.wire.write = (bytes) => {
+      unsent.push(bytes);
+      return false;
+    };
+    const text = 'a'.repeat(POOLED_BYTES_MIN);
+    dialler.stream.write(bytesOf(text));
+    // All connections of a process take their buffers from one pool.
+    listener.stream.write(bytesOf(text));
+    for (const bytes of unsent) listener.stream.onData(bytes);
+    expect(listener.heard).toBe(`hello${text}`);
   });
 
   it('succeeds with any shared key', () => {
