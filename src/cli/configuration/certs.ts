@@ -1,8 +1,8 @@
 import { randomBytes } from 'node:crypto';
-import { existsSync, mkdirSync } from 'node:fs';
+import { existsSync } from 'node:fs';
 import { isIP } from 'node:net';
-import { dirname, join, resolve } from 'node:path';
-import { replaceFile, syncDirectory } from '../../io/node/files/replace-file.ts';
+import { join, resolve } from 'node:path';
+import { replaceFile } from '../../io/node/files/replace-file.ts';
 import { type CertificateRequest, issue } from '../../security/tls/certificate-authority.ts';
 import {
   decodeKeyStore,
@@ -12,7 +12,7 @@ import {
   readStoreFile,
 } from '../../security/tls/key-store.ts';
 import { matchesHost } from '../../security/tls/names.ts';
-import { missingDirectories } from '../data-files/unfinished-target.ts';
+import { createDirectories } from '../data-files/unfinished-target.ts';
 import { InvocationError } from '../exit-code.ts';
 import { byPosition, serversToRenew } from './certs-renewal.ts';
 
@@ -41,9 +41,7 @@ export async function createCertificates(
   validate(request);
   const { dir, days, renew, installDir = resolve(dir) } = request;
   const servers = renew ? serversToRenew(dir, request.servers) : byPosition(request.servers);
-  const created = missingDirectories(resolve(dir));
-  mkdirSync(dir, { recursive: true, mode: 0o700 });
-  for (const directory of created) await syncDirectory(dirname(directory));
+  await createDirectories(dir);
   const write: typeof replaceFile = (...args) => {
     beforeWrite();
     return replaceFile(...args);

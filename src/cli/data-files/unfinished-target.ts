@@ -1,7 +1,8 @@
-import { existsSync, readdirSync, rmdirSync } from 'node:fs';
+import { existsSync, mkdirSync, readdirSync, rmdirSync } from 'node:fs';
 import { dirname, resolve, sep } from 'node:path';
 import { printable } from '../../base/printable.ts';
 import { DiskError } from '../../io/disk.ts';
+import { syncDirectory } from '../../io/node/files/replace-file.ts';
 import { startEmptyAdvice } from '../../storage/directory/unfinished.ts';
 import { StorageError } from '../../storage/errors.ts';
 import { InvocationError } from '../exit-code.ts';
@@ -85,6 +86,13 @@ function namesBelow(directory: string): string[] {
 export function missingDirectories(directory: string): string[] {
   if (existsSync(directory) || dirname(directory) === directory) return [];
   return [directory, ...missingDirectories(dirname(directory))];
+}
+
+/** Creates the missing directories durably, and closed to other users. */
+export async function createDirectories(directory: string): Promise<void> {
+  const missing = missingDirectories(resolve(directory));
+  mkdirSync(directory, { recursive: true, mode: 0o700 });
+  for (const created of missing) await syncDirectory(dirname(created));
 }
 
 export function removeIfEmpty(directory: string): void {

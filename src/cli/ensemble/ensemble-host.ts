@@ -1,9 +1,10 @@
 import { type ChildProcess, spawn } from 'node:child_process';
-import { mkdirSync, readFileSync } from 'node:fs';
+import { readFileSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { createInterface } from 'node:readline';
 import type { Readable } from 'node:stream';
 import { replaceFile } from '../../io/node/files/replace-file.ts';
+import { createDirectories } from '../data-files/unfinished-target.ts';
 import { SHUTDOWN_MESSAGE } from '../signals.ts';
 import type { Terminal } from '../terminal.ts';
 import type { ChildServer, EnsembleHost } from './ensemble.ts';
@@ -33,10 +34,9 @@ const files: EnsembleFiles = {
       throw error;
     }
   },
-  write: (path, text) => {
-    // Closed to others, as the server wants its data directory.
-    mkdirSync(dirname(path), { recursive: true, mode: 0o700 });
-    return replaceFile(path, text, { mode: 0o666 });
+  write: async (path, text) => {
+    await createDirectories(dirname(path));
+    await replaceFile(path, text, { mode: 0o666 });
   },
 };
 

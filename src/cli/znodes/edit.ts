@@ -8,11 +8,13 @@ import { parseBoundedJson } from '../../base/json-size.ts';
 import { nameOf } from '../../base/path.ts';
 import { decodeTextFile } from '../../base/text-file.ts';
 import { BadVersionError, NoNodeError } from '../../client/errors.ts';
+import { replaceFile, syncDirectory } from '../../io/node/files/replace-file.ts';
 import type { Stat } from '../../protocol/records.ts';
 import { setDataIfVersion } from '../../recipes/common/conditional-writes.ts';
 import { isText } from '../../subtree/encoding.ts';
 import { CommandError } from '../exit-code.ts';
 import { withSignals } from '../signals.ts';
+import { printWarning } from '../terminal.ts';
 import { dataDifference } from './diff.ts';
 import type { ZnodeRun } from './run.ts';
 
@@ -47,12 +49,21 @@ export async function edit(run: ZnodeRun, args: EditArguments): Promise<void> {
   } catch (error) {
     const { message } = errorOf(error);
     if (draft.equals(original.data)) throw new CommandError(message);
-    writeFileSync(file, draft);
+    // If this fails, the file stays as the editor has saved it.
+    await keepDraft(file, draft).catch((cause: unknown) =>
+      printWarning(run.terminal, `cannot sync ${file}: ${errorOf(cause).message}`),
+    );
     throw new CommandError(`${message}; your text is in ${file}, for quoll set --file`);
   } finally {
     if (draft.equals(original.data)) rmSync(directory, { recursive: true, force: true });
   }
   rmSync(directory, { recursive: true, force: true });
+}
+
+/** The file is the only copy of the user's text, and its directory is new. */
+async function keepDraft(file: string, draft: Buffer): Promise<void> {
+  await replaceFile(file, draft, { mode: 0o600 });
+  await syncDirectory(tmpdir());
 }
 
 async function read({ zk, path }: ZnodeRun, { create }: EditArguments): Promise<Original> {

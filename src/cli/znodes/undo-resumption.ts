@@ -1,8 +1,10 @@
 import { realpath, rm } from 'node:fs/promises';
+import { dirname } from 'node:path';
 import { errorOf } from '../../base/error-of.ts';
 import { printable } from '../../base/printable.ts';
 import { shellWord } from '../../base/shell-word.ts';
 import { zxidText } from '../../datadir/zookeeper/format.ts';
+import { syncDirectory } from '../../io/node/files/replace-file.ts';
 import type { GuardInfo } from '../../protocol/exact.ts';
 import { guardsOf, overlapping, UNDO_LABEL } from '../../subtree/guard.ts';
 import type { Earlier } from '../../subtree/undo.ts';
@@ -163,11 +165,15 @@ export class UndoResumption {
 
   private async remove(undos: readonly SavedUndo[]): Promise<void> {
     for (const { file } of undos) {
-      await rm(file, { force: true }).catch((error: unknown) =>
+      try {
+        await rm(file, { force: true });
+        // A file that returned after a power failure would report a finished undo as unfinished.
+        await syncDirectory(dirname(file));
+      } catch (error) {
         warner(this.run)(
           `cannot delete ${file}, which is no longer needed: ${errorOf(error).message}`,
-        ),
-      );
+        );
+      }
     }
   }
 }
