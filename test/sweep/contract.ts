@@ -1,7 +1,7 @@
 /** Checks one stopped run of a command against the contract in docs/operating/shell.md. */
 import { deepStrictEqual, doesNotMatch, match, ok, strictEqual } from 'node:assert';
 import { runWithStdio } from '../../src/cli/stdio.test-helper.ts';
-import type { Stop, Stopped, Stopper } from './stops.ts';
+import { atFileWrite, type Stop, type Stopped, type Stopper } from './stops.ts';
 import { login, type Observed, PASSWORD, SweepTestbed } from './testbed.ts';
 
 export interface SweepRow {
@@ -58,8 +58,12 @@ export function runUninterrupted(row: SweepRow): Promise<Reference> {
   return SweepTestbed.with(row.config ?? [], async (testbed) => {
     const args = await prepared(row, testbed);
     const before = await observe(row, testbed);
+    const files = testbed.listing();
     const { code, text, writes } = await row.stopper(testbed, args, { at: 0, how: 'kill' });
     strictEqual(code, 0, text);
+    // Only those rows are checked for files that are not synced.
+    if (row.stopper !== atFileWrite)
+      deepStrictEqual(testbed.listing(), files, 'a row that saves files must use atFileWrite');
     const expected = await observe(row, testbed);
     const changed = differences(row, before, expected);
     ok(

@@ -10,7 +10,6 @@ import { Client } from '../../src/client/client.ts';
 import type { SweepTestbed } from './testbed.ts';
 
 export const BIN: string = fileURLToPath(new URL('../../dist/quoll.cjs', import.meta.url));
-const PRELOAD = fileURLToPath(new URL('stop-at-file-write.cjs', import.meta.url));
 
 /**
  * - `interrupt`: Ctrl-C while the write is under way
@@ -92,16 +91,28 @@ export function survivesInterrupt(others: readonly NodeJS.SignalsListener[]): bo
 
 /** Runs the built program, because locks and temporary files depend on a process that has ended. */
 export const atFileWrite: Stopper = async ({ files }, args, stop) => {
-  const child = spawn(process.execPath, ['--require', PRELOAD, BIN, ...args], {
-    env: { ...process.env, QUOLL_SWEEP_STOP: JSON.stringify({ directory: files, ...stop }) },
+  const env = { QUOLL_SWEEP_STOP: JSON.stringify({ directory: files, ...stop }) };
+  const { code, text, report } = await runPreloaded('stop-at-file-write.cjs', env, args);
+  return { code, text, writes: report.length };
+};
+
+/** `report` is what the preloaded script of this folder has written to descriptor 3. */
+export async function runPreloaded(
+  script: string,
+  env: Record<string, string>,
+  args: string[],
+): Promise<{ code: number | null; text: string; report: string }> {
+  const preload = fileURLToPath(new URL(script, import.meta.url));
+  const child = spawn(process.execPath, ['--require', preload, BIN, ...args], {
+    env: { ...process.env, ...env },
     stdio: ['ignore', 'pipe', 'pipe', 'pipe'],
   });
-  const [out, err, writes] = [1, 2, 3].map((fd) => {
+  const [out, err, report] = [1, 2, 3].map((fd) => {
     const chunks: Buffer[] = [];
     child.stdio[fd]?.on('data', (chunk: Buffer) => chunks.push(chunk));
     return chunks;
   }) as [Buffer[], Buffer[], Buffer[]];
   child.stdout?.on('data', (chunk: Buffer) => chunk.includes('Press Ctrl-C') && child.kill());
   const [code] = await once(child, 'close');
-  return { code, text: out.concat(err).join(''), writes: writes.join('').length };
-};
+  return { code, text: out.concat(err).join(''), report: report.join('') };
+}

@@ -9,6 +9,7 @@ import { runUninterrupted, type SweepRow, violationAt } from './contract.ts';
 import { FILE_ROWS } from './file-rows.ts';
 import { OPERATOR_ROWS } from './operator-rows.ts';
 import { RECOVERY_ROWS } from './recovery-rows.ts';
+import { expectSynced, otherSavingRuns } from './saved-files.ts';
 import { SERVER_ROWS } from './server-rows.ts';
 import { atFileWrite, type Stop, WAYS } from './stops.ts';
 import { TAKE_OVER_ROWS } from './take-over-rows.ts';
@@ -61,5 +62,12 @@ for (const row of ROWS.filter((one) => STOPS_ALL || !SLOW_ROWS.includes(one))) {
       expect(found.length, `of ${violations.length} stops:\n${found.join('\n')}`).toBe(0);
     },
     ROW_TIMEOUT_MS,
+  );
+}
+
+const fileRows = ROWS.filter(({ stopper }) => stopper === atFileWrite);
+for (const run of [...fileRows, ...otherSavingRuns(fileRows)]) {
+  it.runIf(process.platform === 'linux')(`syncs the files of ${run.command}: ${run.variant}`, () =>
+    expectSynced(run),
   );
 }
