@@ -7,7 +7,7 @@ import { stagedProblem } from '../log/adoption.ts';
 import type { LogPlace } from '../log/find-entry.ts';
 import { type FoundSegment, findSegments } from '../log/find-segments.ts';
 import { GENESIS_HASH } from '../log/record.ts';
-import { type ScanEnd, SegmentScan } from '../log/scan.ts';
+import { type ScanEnd, type ScannedEntry, SegmentScan } from '../log/scan.ts';
 import { SEGMENT_HEADER_BYTES, type Segment } from '../log/segment-file.ts';
 import { firstNeeded, placeBehindCovered } from '../recovery/covered.ts';
 import { GIVEN_UP, isGivenUp } from '../recovery/recovery.ts';
@@ -169,7 +169,7 @@ class LogCheck implements LogReport {
     this.problems.push({ ...note(file, what, advice), offset });
   }
 
-  private checkEntry(path: string, entry: Anchor): void {
+  private checkEntry(path: string, entry: ScannedEntry): void {
     this.entries++;
     if (this.firstSlot === 0) this.firstSlot = entry.slot;
     this.lastSlot = entry.slot;
@@ -177,6 +177,11 @@ class LogCheck implements LogReport {
       if (slot !== entry.slot || equalBytes(hash, 0, entry.hash, 0, 32)) continue;
       this.fatal(path, -1, `slot ${slot} does not match the last entry of ${file}`);
     }
+    // Recovery reads no earlier segment, so only this hash ties the log to the snapshot.
+    const { newest } = this;
+    if (newest?.slot !== entry.slot - 1 || entry.offset !== SEGMENT_HEADER_BYTES) return;
+    if (!equalBytes(newest.hash, 0, entry.previousHash, 0, 32))
+      this.fatal(path, -1, `slot ${entry.slot} does not follow the last entry of ${newest.file}`);
   }
 
   private async checkStaged(adoption: PendingAdoption): Promise<void> {

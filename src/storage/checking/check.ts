@@ -126,7 +126,9 @@ async function checkSnapshots(
     } catch (error) {
       const advice =
         'The server falls back to the previous snapshot; remove this file after it starts.';
-      if (error instanceof StorageError) {
+      if (error instanceof StorageError && error.kind === 'version') {
+        problems.push(fatal(path, error.offset, error.what, 'Use the version that wrote it.'));
+      } else if (error instanceof StorageError) {
         problems.push({ ...note(path, error.what, advice), offset: error.offset });
       } else if (isDiskError(error, 'EIO')) {
         problems.push(note(path, (error as Error).message, advice));
