@@ -1,26 +1,35 @@
 import type { Anchor } from '../base/anchor.ts';
+import { equalBytes } from '../base/bytes.ts';
+import { DecodeError } from '../base/reader.ts';
 import type { Checksums } from '../io/checksums.ts';
 import type { Disk, DiskFile } from '../io/disk.ts';
 import type { Secrets } from '../io/secrets.ts';
 import { State } from '../state/state.ts';
 import { isMovePending } from '../storage/directory/log-location.ts';
 import { StorageError } from '../storage/errors.ts';
-import { listIfThere, numberInName, pathsOf, withFile } from '../storage/files.ts';
+import { hex16, listIfThere, numberInName, pathsOf, withFile } from '../storage/files.ts';
 import type { LogPlace } from '../storage/log/find-entry.ts';
 import { type FoundSegment, findSegments } from '../storage/log/find-segments.ts';
 import { GENESIS_HASH } from '../storage/log/record.ts';
 import { SegmentScan } from '../storage/log/scan.ts';
-import { SEGMENT_HEADER_BYTES } from '../storage/log/segment-file.ts';
+import { SEGMENT_EXTENSION, SEGMENT_HEADER_BYTES } from '../storage/log/segment-file.ts';
 import { firstNeeded } from '../storage/recovery/covered.ts';
-import { readSnapshotInfo, SNAPSHOT_EXTENSION } from '../storage/snapshots/snapshot-file.ts';
+import { GIVEN_UP, isGivenUp } from '../storage/recovery/recovery.ts';
+import {
+  readSnapshotInfo,
+  SNAPSHOT_EXTENSION,
+  snapshotCorruption,
+} from '../storage/snapshots/snapshot-file.ts';
 import { readFirstSlice, readSlices } from '../storage/snapshots/snapshot-reader.ts';
-import { readSuperblocks } from '../storage/superblock/superblock.ts';
+import { readSuperblocks, type Superblock } from '../storage/superblock/superblock.ts';
 import type { LogEntry } from '../storage/types.ts';
 import type { TaskProgress } from './progress.ts';
 import { randomSeedOf } from './recover.ts';
 import { logDirOf } from './set-aside.ts';
 import { type Pause, SnapshotLoader } from './snapshot-loader.ts';
 import { CONTENT_TIMES } from './times.ts';
+
+const OTHER_SERVER = 'Use the directory of another server';
 
 export interface StoredLogIo {
   readonly disk: Disk;
@@ -103,8 +112,27 @@ export class StoredLogReader implements ReplayLog {
       segments,
       newest.adoption?.fromSlot ?? Number.POSITIVE_INFINITY,
     );
+    await log.warnOfLostEnd(newest);
     await log.findBases(paths.snapshots);
     return log;
+  }
+
+  /** The hash chain cannot show that the last entries are lost. The others are still of use. */
+  private async warnOfLostEnd(block: Superblock): Promise<void> {
+    // The log is being replaced, so the superblock may name another one.
+    if (block.installSlot > 0) return;
+    const newest = this.segments.at(-1) as FoundSegment;
+    if (isGivenUp(newest.segment.sequence, block)) {
+      this.warnings.push(`${newest.segment.path}: ${GIVEN_UP}`);
+      return;
+    }
+    // A segment is used only once its successor exists, and an unused log has its first segment.
+    const used = this.segments.findLast(({ segment }) => segment.firstSlot > 0);
+    const sequence = used === undefined ? block.logStart.segment : used.segment.sequence + 1;
+    const path = `${this.place.directory}/${hex16(sequence)}${SEGMENT_EXTENSION}`;
+    // A running server may have created it since the listing.
+    if ((await this.place.disk.idOf(path)) === null)
+      this.warnings.push(`${path} is missing, so the log may lack its last transactions`);
   }
 
   private async findBases(directory: string): Promise<void> {
@@ -136,18 +164,15 @@ export class StoredLogReader implements ReplayLog {
       try {
         return { base, state: await this.stateOf(base) };
       } catch (error) {
-        this.skipSnapshot(error);
+        this.skipSnapshot(
+          error instanceof DecodeError
+            ? snapshotCorruption(base.file ?? '', -1, error.message)
+            : error,
+        );
       }
     }
     const what = ['no intact snapshot precedes the log', ...this.warnings].join('; ');
-    throw new StorageError(
-      'stale',
-      this.place.directory,
-      -1,
-      -1,
-      what,
-      'Use the directory of another server',
-    );
+    throw new StorageError('stale', this.place.directory, -1, -1, what, OTHER_SERVER);
   }
 
   private async stateOf({ file: path, slot }: ReplayBase): Promise<State> {
@@ -190,7 +215,9 @@ export class StoredLogReader implements ReplayLog {
         for await (const entries of this.scan(file, index > lastUsed ? null : previous)) {
           // A running server has started this segment since the listing.
           if (index > lastUsed) return;
-          yield entries.filter(({ slot }) => slot > base.slot && slot < this.endSlot);
+          const valid = entries.filter(({ slot }) => slot < this.endSlot);
+          requireSameHistory(segment.path, valid, base);
+          yield valid.filter(({ slot }) => slot > base.slot);
           previous = entries.at(-1) as LogEntry;
           if (previous.slot + 1 >= this.endSlot) return;
         }
@@ -209,13 +236,14 @@ export class StoredLogReader implements ReplayLog {
     // An append during the scan looks like corruption, until the record is read again.
     const retry = new SegmentScan({ ...options, from: scan.offset, previous: scan.tail });
     if ((await retry.next()) !== null) return;
-    throw new StorageError(
-      'damage',
-      file.path,
-      scan.offset,
-      -1,
-      scan.end.reason,
-      'Use the directory of another server',
-    );
+    throw new StorageError('damage', file.path, scan.offset, -1, scan.end.reason, OTHER_SERVER);
   }
+}
+
+/** A snapshot from a copy of the server has the same cluster id, but may have had other writes. */
+function requireSameHistory(path: string, entries: readonly LogEntry[], base: Anchor): void {
+  const entry = entries.find(({ slot }) => slot === base.slot);
+  if (entry === undefined || equalBytes(entry.hash, 0, base.hash, 0, base.hash.length)) return;
+  const what = 'the log entry does not match the last entry of the snapshot';
+  throw new StorageError('damage', path, -1, base.slot, what, OTHER_SERVER);
 }
