@@ -39,6 +39,8 @@ export class ArchivedLog implements ReplayLog {
   readonly warnings: string[] = [];
   /** The log ends with the first object for which this is true. */
   isLast: (object: IndexObject) => boolean = () => false;
+  /** Recomputes the digest of each znode in a snapshot. Otherwise the stored ones are trusted. */
+  verifiesContent = false;
   private readonly objects: ArchiveObjects;
   private readonly history: ArchivedHistory;
   private readonly ranges: readonly Range[];
@@ -63,9 +65,10 @@ export class ArchivedLog implements ReplayLog {
 
   async load(candidates: readonly ReplayBase[]): Promise<{ base: ReplayBase; state: State }> {
     const { secrets } = this.objects.io;
+    const verifyContent = this.verifiesContent;
     for (const candidate of candidates) {
       const snapshot = this.bases.find(({ file }) => file === candidate.file)?.snapshot ?? null;
-      const options = { seed: randomSeedOf(secrets), verifyContent: false, keepsSlices: true };
+      const options = { seed: randomSeedOf(secrets), verifyContent, keepsSlices: true };
       if (snapshot === null) return { base: candidate, state: new State(options) };
       try {
         return await this.loadSnapshot(snapshot, new SnapshotLoader(options, secrets));
