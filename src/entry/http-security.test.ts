@@ -134,6 +134,18 @@ it('requires the certificate that the client port requires', async () => {
   expect(json.identities).toContainEqual({ scheme: 'x509', id: 'CN=ann' });
 });
 
+it("does not give an application the session of the administrator's certificate", async () => {
+  const { ca, lines } = await tlsOnly();
+  const superUser = 'X509AuthenticationProvider.superUser=CN=admin';
+  const { http } = await startHttp(...lines, 'admin.forceHttps=true', superUser);
+  const admin = http.with((await ca.issue('admin')).tls);
+  const app = http.with((await ca.issue('app')).tls);
+  const acl = [{ scheme: 'x509', id: 'CN=other', perms: 'r' }];
+  await admin.send('POST', 'node?path=/vault', { acl });
+  expect((await admin.get('node?path=/vault')).status).toBe(200);
+  expect((await app.get('node?path=/vault')).status).toBe(403);
+});
+
 it('does not take a certificate of the quorum CA as a client identity', async () => {
   const { lines } = await tlsOnly();
   const ca = await TestCa.create();

@@ -42,6 +42,22 @@ describe.each([
     expect((await zk.getACL(`${root}/z`)).acl).toEqual(world(perms | 1));
   });
 
+  it.each([
+    ['ACL', 1, { '/a': 'old', '/z': 'old' }],
+    ['permission', 1 | 4, { '/z': 'old' }],
+  ])('does not take the answer for one %s for that of another', async (part, perms, old) => {
+    const root = `/${name}-${part}`;
+    await build(zk, root, { '': 'root', ...old });
+    const own = (bits: number) => [{ scheme: 'ip', id: '127.0.0.1', perms: bits }];
+    // The copy may first set /a, or create it below a root that has the same ACL as /z.
+    if ('/a' in old) await zk.setACL(`${root}/a`, own(31));
+    else await zk.setACL(root, own(perms));
+    await zk.setACL(`${root}/z`, own(perms));
+    const options = { existing: 'overwrite', acl: false, dryRun: true } as const;
+    const copy = copySubtree(at('/source'), at(root, tree), options);
+    await expect(copy).rejects.toThrow(`cannot set ${root}/z: the ACL denies it`);
+  });
+
   it('writes where an ACL grants its own identity', async () => {
     const acl = [{ scheme: 'ip', id: '127.0.0.1', perms: 31 }];
     await zk.create(`/${name}-own`, 'old', { acl });

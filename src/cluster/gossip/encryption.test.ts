@@ -137,6 +137,15 @@ describe('gossip encryption', () => {
     expect(seals[0]?.open(newSeal([key(1)]).seal(CONTENT, NONE), NONE)).toBe('wrongKey');
   });
 
+  it('forgets what it has derived for a sender whose key is removed', () => {
+    const receiver = newSeal([key(1), key(2)]);
+    const packets = [1, 2].map((n) => newSeal([key(n)]).seal(CONTENT, NONE));
+    const refusals = () => packets.map((packet) => receiver.open(packet, NONE) === 'wrongKey');
+    expect(refusals()).toEqual([false, false]);
+    receiver.setKeys([key(2)]);
+    expect(refusals()).toEqual([true, false]);
+  });
+
   it('refuses keys if no cipher is available', () => {
     const encryption = new GossipEncryption({ ciphers: null, checksums, secrets, incarnation: 1 });
     expect(() => encryption.setKeys([key(1)])).toThrow(/encryption is not available/);

@@ -57,3 +57,12 @@ it.each([
   const poll = await surveyOf([link(2), link(3, false)], answers).poll('members');
   expect(assess(poll).findings).toMatchObject([{ code }]);
 });
+
+it('shares a round of questions only among callers that ask about the same servers', async () => {
+  const peers = surveyOf([link(2), link(3)], { 2: reply(2), 3: reply(3) });
+  const scopes = ['voters', 'voters', 'members'] as const;
+  const [first, same, other] = await Promise.all(scopes.map((scope) => peers.poll(scope)));
+  expect(same).toBe(first);
+  expect(other).not.toBe(first);
+  expect(await peers.poll('voters')).not.toBe(first);
+});

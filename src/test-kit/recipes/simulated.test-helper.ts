@@ -107,13 +107,17 @@ export class SimulatedRecipeTestbed {
   }
 
   /** A client whose connections can be cut, and whose process can be paused. */
-  async cuttable(options: ClientOptions = {}, host: string = this.host): Promise<CuttableClient> {
+  async cuttable(
+    options: ClientOptions = {},
+    host: string = this.host,
+    chroot = '',
+  ): Promise<CuttableClient> {
     const machine = testbed().addProcess(`client${++this.machines}`);
     const proxy = new SimulatedProxy(machine, host);
     const seed = testbed().world.prng.u32();
     const world = { network: proxy, clock: machine.clock, diagnostics: null, seed };
     const settings = { sessionTimeoutMs: SESSION_TIMEOUT_MS, ...options };
-    const zk = await connectClient(`${host}:${CLIENT_PORT}`, settings, world);
+    const zk = await connectClient(`${host}:${CLIENT_PORT}${chroot}`, settings, world);
     return { zk, proxy, process: machine.process };
   }
 

@@ -90,3 +90,12 @@ it('warns about a type that the exporter does not know', async () => {
     ['rule 1 is untyped: use GAUGE or COUNTER'],
   ]);
 });
+
+it('keeps equal values of two beans, or of two attributes, apart', async () => {
+  const rules = [{ pattern: '=(.)><>(.)', name: '$1_$2' }];
+  const translator = new BeanTranslator(await parseRules(JSON.stringify({ rules })));
+  const beans = ['a', 'b'].map((name) => ({ path: [name], attributes: { x: 1, y: 1 } }));
+  await translator.samplesOf(beans);
+  const names = (await translator.samplesOf(beans)).map(({ name }) => name);
+  expect(names).toEqual(['a_x', 'a_y', 'b_x', 'b_y']);
+});

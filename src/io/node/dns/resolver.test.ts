@@ -143,3 +143,14 @@ it('saves nothing into a directory that has replaced the locked one', async () =
   await stop();
   expect(readdirSync(directory)).toEqual([]);
 });
+
+it('shares a lookup only among callers with the same name and use', async () => {
+  let lookups = 0;
+  const resolver = new Resolver((_name, _options, done) => {
+    setImmediate(done, null, [{ address: `192.0.2.${++lookups}`, family: 4 }]);
+  });
+  const ask = (use: 'dial' | 'bind', name: string) =>
+    new Promise((resolve) => resolver.resolve(use, name, (_, all) => resolve(all[0]?.address)));
+  const answers = [ask('dial', 'zk1'), ask('dial', 'zk1'), ask('bind', 'zk1'), ask('dial', 'zk2')];
+  expect(await Promise.all(answers)).toEqual([1, 1, 2, 3].map((last) => `192.0.2.${last}`));
+});
