@@ -5,6 +5,7 @@ import { escapePath } from '../base/testing/platform.test-helper.ts';
 import { load } from '../config/load.test-helper.ts';
 import { silentLogger } from '../io/logger.ts';
 import { HttpClient } from '../test-kit/http.test-helper.ts';
+import { findSecrets, SECRET } from '../test-kit/permissions/trials.test-helper.ts';
 import { freePort, newDirectory, Said } from '../test-kit/running-server.test-helper.ts';
 import { connect } from './client.ts';
 import { startServer } from './server.ts';
@@ -30,7 +31,7 @@ async function start(rules: string | null, port?: number) {
     rmSync(directory, { recursive: true });
   });
   const zk = await connect(`127.0.0.1:${server.port}`);
-  await zk.create('/served', '').finally(() => zk.close());
+  await zk.create('/served', SECRET).finally(() => zk.close());
   const scrape = async (path = '/metrics') =>
     (await new HttpClient(`http://${address}`).get(path)).text;
   return { file, said, scrape };
@@ -72,4 +73,13 @@ it('opens the port once another process has released it', async () => {
   holder.close();
   await said.times(1, OPENED);
   expect(await scrape()).toMatch(/^a 6$/m);
+});
+
+it("shows no znode's value, even if a rule turns every attribute into a label", async () => {
+  const rule = { pattern: '(?s)(.*)', name: 'all', value: 1, labels: { text: '$1' } };
+  const { said, scrape } = await start(JSON.stringify({ rules: [rule] }));
+  await said.times(1, OPENED);
+  const text = await scrape();
+  expect(text).toContain('NodeCount');
+  expect(findSecrets(text, [SECRET])).toEqual([]);
 });

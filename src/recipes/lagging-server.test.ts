@@ -11,8 +11,8 @@ import {
 let scene: SimulatedRecipeTestbed;
 
 /**
- * Repeats the given answer to a read until the client's next sync. A Quoll server catches up when it
- * resumes a session, so only ZooKeeper lags like this after a lost reply.
+ * Repeats the given answer to a read until the client's next sync. A Quoll server catches up when
+ * it resumes a session, so it cannot be made to lag like this after a lost reply.
  */
 function answerUntilSync(zk: q.Client, read: 'getChildren' | 'getData', answer: unknown): void {
   const stale = vi.spyOn(zk, read).mockResolvedValue(answer as never);

@@ -5,6 +5,8 @@ import { utf8Decode, utf8Encode } from '../base/utf8.ts';
 import { Writer } from '../base/writer.ts';
 import { encodeRecord } from '../protocol/codec.ts';
 import { Err, Op } from '../protocol/constants.ts';
+import { OPCODES, type OpcodeRow } from '../test-kit/permissions/table.test-helper.ts';
+import { APP, TrialTree, trialsOf } from '../test-kit/permissions/trials.test-helper.ts';
 import { CommandFlag, CommandKind } from './command.ts';
 import { withIdentities } from './ensemble-commands.ts';
 import { Identities } from './identities.ts';
@@ -137,6 +139,15 @@ describe('reconfig', () => {
     expect(e.h.data(CONFIG)).toBe(before);
     e.h.flags |= CommandFlag.skipACL;
     expect(e.reconfig({ leaving: '4' }).error).toBe(Err.ok);
+  });
+
+  it.each(OPCODES.reconfig as OpcodeRow[])('needs exactly $needs.node there', ({ needs }) => {
+    for (const { grants, isAllowed } of trialsOf(needs)) {
+      const e = new Ensemble();
+      e.client.setACL(CONFIG, new TrialTree(grants).aclOf('node'));
+      e.client.identities = new Identities([APP]);
+      expect(e.reconfig({ leaving: '4' }).error, grants.node).toBe(isAllowed ? Err.ok : Err.noAuth);
+    }
   });
 
   it('must be enabled, and needs an ensemble', () => {

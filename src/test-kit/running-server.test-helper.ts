@@ -9,7 +9,7 @@ import { Writer } from '../base/writer.ts';
 import { loadConfig } from '../config/load.ts';
 import { formatProblem } from '../config/problem.ts';
 import { type RunningServer, startServer } from '../entry/server.ts';
-import { silentLogger } from '../io/logger.ts';
+import { type Logger, silentLogger } from '../io/logger.ts';
 import { FrameBuffer } from '../io/memory/frame-buffer.ts';
 import type { Network } from '../io/network.ts';
 import { NodeNetwork } from '../io/node/network.ts';
@@ -87,6 +87,11 @@ export class Said {
   }
 }
 
+function loggerInto(said: Said): Logger {
+  const note = (_: unknown, message: string): void => said.note(message);
+  return { ...silentLogger, info: note, warn: note, error: note };
+}
+
 /** A server with its own directory, configured by the lines of a zoo.cfg. */
 export class TestRun {
   readonly server: RunningServer;
@@ -108,12 +113,14 @@ export class TestRun {
       files = {},
       network = new NodeNetwork(),
       said = new Said(),
+      logger = loggerInto(said),
       stopped = new AbortController().signal,
     }: {
       directory?: string;
       files?: Readonly<Record<string, string>>;
       network?: Network;
       said?: Said;
+      logger?: Logger;
       stopped?: AbortSignal;
     } = {},
   ): Promise<TestRun> {
@@ -136,8 +143,6 @@ export class TestRun {
     });
     const { config } = loaded;
     if (config === null) throw new Error(loaded.problems.map(formatProblem).join('\n'));
-    const note = (_: unknown, message: string): void => said.note(message);
-    const logger = { ...silentLogger, info: note, warn: note, error: note };
     const module = config.ioThreads > 0 ? await ioThreadModule() : undefined;
     const server = await startServer(config, { logger, network, stopped, ioThreadModule: module });
     return new TestRun(server, directory, said);

@@ -66,7 +66,7 @@ export function neededBy(opcode: NodeWriteOpcode): number {
     case Op.setExact:
       return Perm.admin;
     case Op.guard:
-      // Which of the two depends on whether the znode exists, which `guard` checks.
+      // Either suffices for a missing znode. `guard` requires ADMIN for one that exists.
       return Perm.admin | Perm.create;
     case Op.check:
     case Op.checkNotExists:

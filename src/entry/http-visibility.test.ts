@@ -1,0 +1,142 @@
+// What HTTP shows of other clients, and the checks that come before a route's permissions.
+
+import { rmSync } from 'node:fs';
+import { setTimeout } from 'node:timers/promises';
+import { assert, expect, it, onTestFinished } from 'vitest';
+import { escapePath } from '../base/testing/platform.test-helper.ts';
+import { load } from '../config/load.test-helper.ts';
+import { silentLogger } from '../io/logger.ts';
+import { CreateMode, Op } from '../protocol/constants.ts';
+import { pathBody } from '../server/server.test-helper.ts';
+import { HttpClient, startHttp } from '../test-kit/http.test-helper.ts';
+import { newDirectory } from '../test-kit/running-server.test-helper.ts';
+import { httpAs, memberOf, RawSession } from '../test-kit/tenants.test-helper.ts';
+import { startServer } from './server.ts';
+
+/** The raw sessions send no pings. */
+const LINES = ['forceSync=no', 'maxSessionTimeout=600000'];
+const UNREADABLE = [{ perms: 30, scheme: 'world', id: 'anyone' }];
+const LOCK = { opcode: Op.create, flags: CreateMode.ephemeralSequential };
+
+/** `ann` holds a lock in /teams/vault, which `ops` may read and `bob` may not. */
+async function withTenants() {
+  const { run, http } = await startHttp(...LINES);
+  const root = await RawSession.open(run, 'super');
+  for (const path of ['/teams', '/teams/vault', '/teams/own']) await root.create(path, 'x');
+  const tenants = ['ann', 'bob', 'ops'].map((name) => ({ name, members: [memberOf(name)] }));
+  await root.setPolicy({
+    tenants,
+    paths: { '/teams/vault': { access: { ann: 'cdrwa', ops: 'r' } } },
+  });
+  const ann = await RawSession.open(run, 'ann');
+  await ann.write({ ...LOCK, path: '/teams/vault/lock-' });
+  const get = (user: string | null, path: string) => httpAs(http, user).get(path);
+  const session: string = (await get('ann', 'locks')).json.items[0].holders[0].session;
+  return { run, root, ann, get, session };
+}
+
+it("hides another tenant's paths and sessions", async () => {
+  const { get, session, root } = await withTenants();
+  const lists = [
+    'children?path=/teams',
+    'children?path=/teams&order=name',
+    'search',
+    'largest',
+    'locks',
+  ];
+  for (const user of ['ann', 'ops', 'bob']) {
+    for (const path of [...lists, `session?id=${session}`]) {
+      expect((await get(user, path)).text.includes('vault'), `${user} ${path}`).toBe(
+        user !== 'bob',
+      );
+    }
+    expect((await get(user, 'sessions')).text.includes(session), user).toBe(user !== 'bob');
+  }
+  for (const id of [session, '0x1'])
+    expect((await get('bob', `session?id=${id}`)).status).toBe(404);
+  expect((await get('ops', 'session?id=0x1')).status).toBe(404);
+  expect((await get(null, '/commands/connections')).status).toBe(403);
+  await root.setPolicy({ tenants: [], paths: {} });
+  expect((await get(null, '/commands/connections')).status).toBe(200);
+});
+
+it("hides another tenant's load", async () => {
+  const { get, ann } = await withTenants();
+  let isSampling = true;
+  const requests = ['ann', 'ops', 'bob'].flatMap((user) => [
+    get(user, 'top'),
+    get(user, 'busiest'),
+  ]);
+  const answers = Promise.all(requests).finally(() => {
+    isSampling = false;
+  });
+  while (isSampling) {
+    await ann.call(Op.exists, pathBody('/teams/vault', false));
+    await ann.call(Op.exists, pathBody('/only-ann', false));
+    await setTimeout(10);
+  }
+  const texts = (await answers).map(({ text }) => text);
+  expect(texts.map((text) => text.includes('vault'))).toEqual([
+    true,
+    true,
+    true,
+    true,
+    false,
+    false,
+  ]);
+  expect(texts[4]).not.toContain('ann');
+});
+
+it("shows other clients' names only to named tenants and the super user", async () => {
+  const { get, root } = await withTenants();
+  const seesAnn = async (user: string) =>
+    (await get(user, 'sessions?identify=true')).text.includes('digest:ann');
+  expect(await seesAnn('ops')).toBe(true);
+  await root.setPolicy(null);
+  expect(await Promise.all(['ann', 'super', 'ops'].map(seesAnn))).toEqual([true, true, false]);
+});
+
+it('shows a contender of a lock only as far as it may be read', async () => {
+  const { get, root } = await withTenants();
+  for (const name of ['leases', 'locks']) await root.create(`/teams/own/${name}`);
+  await root.write({ ...LOCK, path: '/teams/own/leases/lease-', data: 'public' });
+  await root.write({ ...LOCK, path: '/teams/own/leases/lease-', data: 'covert', acl: UNREADABLE });
+  await root.write({ ...LOCK, path: '/teams/own/locks/covert-lock-' });
+  await root.write({ opcode: Op.setACL, path: '/teams/own/locks', acl: UNREADABLE });
+  const { text } = await get('bob', 'locks');
+  expect(text).toContain('public');
+  expect(text).not.toContain('covert');
+  expect((await get('super', 'locks')).text).toContain('"label":"covert"');
+});
+
+it('checks Host and Origin on the routes that open no session', async () => {
+  const { http } = await startHttp(...LINES);
+  for (const path of ['stats', '/commands/srst']) {
+    for (const headers of [{ host: 'other.test' }, { origin: 'http://other.test' }]) {
+      expect((await http.with({ headers }).get(path)).status, path).toBe(403);
+    }
+  }
+  expect((await http.get('/commands/snapshot')).status).toBe(401);
+});
+
+it('serves neither the API nor the console if they are disabled', async () => {
+  const { http } = await startHttp(...LINES, 'quoll.http.api=false');
+  for (const path of ['/', 'node?path=/'])
+    expect((await http.get(path)).json.code).toBe('apiDisabled');
+});
+
+it('applies the whitelist and the checks of the caller on a port that opened by default', async () => {
+  const directory = newDirectory();
+  const lines = ['clientPort=0', 'clientPortAddress=127.0.0.1', '4lw.commands.whitelist=conf'];
+  const { config } = load({ file: [`dataDir=${escapePath(directory)}`, ...lines].join('\n') });
+  assert(config !== null);
+  const server = await startServer(config, { logger: silentLogger, opensHttpByDefault: true });
+  onTestFinished(async () => {
+    await server.close();
+    rmSync(directory, { recursive: true });
+  });
+  const statusOf = async (name: string, headers = {}) =>
+    (await new HttpClient(server.httpUrl, { headers }).get(`/commands/${name}`)).status;
+  expect([await statusOf('conf'), await statusOf('envi')]).toEqual([200, 403]);
+  expect(await statusOf('conf', { authorization: 'Bearer token' })).toBe(401);
+});
