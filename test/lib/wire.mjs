@@ -1,6 +1,7 @@
 // A tiny client of ZooKeeper's protocol. It shares no code with Quoll, so that an error in Quoll's
 // own codec cannot hide from these tests.
 import { connect } from 'node:net';
+import { connect as connectTls } from 'node:tls';
 
 export const OpCode = {
   create: 1,
@@ -220,7 +221,7 @@ export class Connection {
   /**
    * `session` is `{ sessionId, password }` to re-attach, or null for a new one. With `answerMs` the
    * socket is closed when the server has not answered by then. For a server that is not on
-   * 127.0.0.1, `port` is `{ host, port }`.
+   * 127.0.0.1, `port` is `{ host, port }`. For TLS, add `tls` with the options of `tls.connect`.
    */
   static open(port, session = null, lastZxidSeen = 0, timeoutMs = 40_000, answerMs = 0) {
     return new Connection().#start(port, session, lastZxidSeen, timeoutMs, answerMs);
@@ -233,7 +234,10 @@ export class Connection {
 
   #start(port, session, lastZxidSeen, timeoutMs, answerMs, allowsReadOnly = false) {
     const target = typeof port === 'object' ? port : { host: '127.0.0.1', port };
-    this.#socket = connect({ host: target.host, port: target.port, noDelay: true });
+    const address = { host: target.host, port: target.port, noDelay: true };
+    this.#socket = target.tls
+      ? connectTls({ ...address, ...target.tls }).setNoDelay()
+      : connect(address);
     const timer = answerMs > 0 ? setTimeout(() => this.drop(), answerMs) : null;
     this.closed = new Promise((done) => {
       this.#socket.on('close', () => {
