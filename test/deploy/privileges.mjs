@@ -1,5 +1,6 @@
 // What root does with files that the server's user can change. Needs root.
 import assert from 'node:assert/strict';
+import { readFileSync } from 'node:fs';
 import { blocksOf } from '../lib/manual.mjs';
 import { imageEnv } from './container.mjs';
 import { deployPath, makeDirectory, run } from './programs.mjs';
@@ -120,4 +121,14 @@ export async function movedData() {
     assert.equal(await move(log), 'stop\nenable\n7\n1000', log);
   await assert.rejects(move('/srv/log', 'rm -r /srv/log'), { stdout: 'Check dataLogDir\n' });
   await assert.rejects(move('', 'chmod 600 myid'), { stdout: '', stderr: /Permission denied/ });
+}
+
+export async function takenOverList() {
+  const unit = readFileSync(deployPath('systemd/quoll.service'), 'utf8').replaceAll('\\\n', '');
+  const command = /^ExecStartPre=-\+(.*)/m.exec(unit)[1].replaceAll('$$', '$');
+  for (const line of ['dataDir=/mnt', 'dataDir=/mnt\r', '\tdataDir : /mnt ']) {
+    const script = `mkdir -p /run /etc/zookeeper/conf /mnt/quoll/seed
+      echo '${line}' >/etc/zookeeper/conf/zoo.cfg; ${command}; cat /run/quoll-taken-over`;
+    assert.equal(await inImage(script), '/mnt', JSON.stringify(line));
+  }
 }
