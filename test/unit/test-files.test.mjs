@@ -9,6 +9,7 @@ import { withSlashes } from '../../src/base/testing/platform.test-helper.ts';
 import { listFiles } from '../../tools/ci/changes.mjs';
 import { parseJobs } from '../../tools/ci/job-list.mjs';
 import { planSearch } from '../../tools/ci/search-plan.mjs';
+import { readSet, SET_NAMES } from '../../tools/mutants/set.mjs';
 import { SEED } from '../lib/seed.mjs';
 import { SELECTIONS } from '../slow/lib/goals.mjs';
 import { SCENARIOS } from '../slow/lib/scenarios.mjs';
@@ -80,6 +81,19 @@ it('the release run has every timed goal, and compares every fault', () => {
     `^(${wordsAfter('bench/slow.mjs').join('|').replaceAll('*', '.*')})$`,
   );
   expect(SCENARIOS.map(({ name }) => name).filter((name) => !compared.test(name))).toEqual([]);
+});
+
+it('the release run has every set of mutants', () => {
+  const words = releaseJobs.flatMap(
+    ({ command }) => command.split('mutants/main.mjs')[1]?.split(' ') ?? [],
+  );
+  expect(SET_NAMES.filter((name) => !words.includes(name))).toEqual([]);
+});
+
+it('every source of the Paxos core is mutated', async () => {
+  const { sources } = await readSet('paxos');
+  const core = files.filter((path) => /^src\/paxos\/[\w-]+\.ts$/.test(path));
+  expect(sources.map(({ path }) => path).sort()).toEqual(core.sort());
 });
 
 it('a property without a seed gets the seed of the run', () => {
