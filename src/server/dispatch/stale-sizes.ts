@@ -1,5 +1,4 @@
 // Whether the sizes in the local tree predict the replies of deferred reads.
-import type { Replica } from '../../replica/replica.ts';
 import type { Caller } from '../caller.ts';
 import type { PendingRequests } from './pending.ts';
 
@@ -12,9 +11,12 @@ const TRUSTED_MS_MIN = 20;
  * True if this server is behind the ensemble, or hears too little to tell. Slow writes are no sign
  * of that: with slow disks or distant peers, every server waits for the same decisions.
  */
-export function mayHaveStaleSizes({ paxos: { status }, liveness: { lag } }: Replica): boolean {
+export function mayHaveStaleSizes({ context, nowMs }: Caller): boolean {
+  const { status } = context.replica.paxos;
   if (status.role === 'leader') return false;
-  return status.missesHeartbeats || lag.awaitsSlotAfter(status.lastSlot) || lag.lagMs >= LAG_MS_MAX;
+  const { lag } = context.replica.liveness;
+  if (status.missesHeartbeats || lag.wasJustPaused(nowMs)) return true;
+  return lag.awaitsSlotAfter(status.lastSlot) || lag.lagMs >= LAG_MS_MAX;
 }
 
 /**
