@@ -89,8 +89,23 @@ export interface DiskSpace {
   readonly isInMemory?: boolean;
 }
 
+/** A file in a locked directory. Nothing there can be changed unless the file has been renewed. */
+export interface DirectoryLease {
+  /**
+   * - `lost`: it has gone with the holder's files, and may return. Changes fail with ENOENT.
+   * - `revoked`: it has gone without them, as in a takeover. Changes fail with ELOCKED.
+   */
+  readonly state: 'held' | 'lost' | 'revoked';
+  /** Tells those two states apart. While it is null, a missing lease counts as revoked. */
+  areFilesGone: (() => Promise<boolean>) | null;
+  /** Paths that may be changed without the lease, because no other holder would use them. */
+  readonly exemptPaths: Set<string>;
+}
+
 /** A directory that only this process serves. */
 export interface DirectoryLock {
+  /** Only where other hosts may share the directory. */
+  readonly lease?: DirectoryLease | undefined;
   release(): Promise<void>;
 }
 

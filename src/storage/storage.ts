@@ -111,7 +111,8 @@ async function openLocked(
       createSuperblocks(disk, checksums, paths.own, superblock, copies.outdated),
     );
   }
-  const place = { disk, checksums, directory: paths.own, reserve };
+  const directories = new MissingDirectoryWaiter(options.clock, paths.own);
+  const place = { disk, checksums, directory: paths.own, reserve, directories };
   const store = await SuperblockStore.open(place, superblock);
   try {
     if (copies.newest !== null) {
@@ -123,7 +124,6 @@ async function openLocked(
       await reserve.spend(() => moveLogIfNeeded(disk, paths, options.logger, dropUndoHistory));
     }
     const parts = { disk, plainDisk, reclaimer, options, paths, locks, reserve, report };
-    const directories = new MissingDirectoryWaiter(options.clock, paths.own);
     const storage = new Storage({ ...parts, directories, superblock: store });
     await storage.open();
     return storage;

@@ -70,27 +70,33 @@ it("another user's directory or link takes no last snapshot", async ({ skip }) =
   expect(await storage.neededFiles.lastSnapshot.inspect()).toBe('missing');
 });
 
-it('the printed command works after root has recreated dataDir', async ({ skip }) => {
-  skip(process.geteuid?.() !== 0, 'only root can change its user');
-  const asRoot = (command: string) => {
-    process.seteuid?.(0);
-    execSync(command);
+it.for(['data', 'data/below'])(
+  'the printed command works after root has recreated data (dataDir=%s)',
+  async (dataDir, { skip }) => {
+    skip(process.geteuid?.() !== 0, 'only root can change its user');
+    const asRoot = (command: string) => {
+      process.seteuid?.(0);
+      execSync(command);
+      process.seteuid?.(1_234);
+    };
+    // Loads the command's modules, which the other user may be unable to read.
+    await runWithStdio(['status', '--help']);
     process.seteuid?.(1_234);
-  };
-  // Loads the command's modules, which the other user may be unable to read.
-  await runWithStdio(['status', '--help']);
-  process.seteuid?.(1_234);
-  onTestFinished(() => process.seteuid?.(0));
-  const run = await TestRun.start(['dataDir=$DIR/data']);
-  onTestFinished(() => run.end());
-  const server = ['--server', `127.0.0.1:${run.server.port}`];
-  const status = async () => (await runWithStdio(['status', ...server])).out;
-  await (await run.client()).create('/precious');
-  asRoot(`cd ${run.directory} && mv data gone && mkdir -m 700 data && rm -r gone`);
-  await expect.poll(status).toContain('"install -d');
-  asRoot(/"(install -d [^"]+)"/.exec(await status())?.[1] ?? expect.fail());
-  await expect.poll(status).toContain('is saved in');
-});
+    onTestFinished(() => process.seteuid?.(0));
+    const run = await TestRun.start([`dataDir=$DIR/${dataDir}`]);
+    onTestFinished(() => asRoot(`rm -r ${run.directory}`));
+    onTestFinished(() => run.end(true));
+    const server = ['--server', `127.0.0.1:${run.server.port}`];
+    const status = async () => (await runWithStdio(['status', ...server])).out;
+    await (await run.client()).create('/precious');
+    asRoot(`cd ${run.directory} && mv data gone && mkdir -m 700 data && rm -r gone`);
+    await expect.poll(status).toContain('"install -d');
+    asRoot(/"(install -d [^"]+)"/.exec(await status())?.[1] ?? expect.fail());
+    await expect.poll(status).toContain('is saved in');
+    const file = /is saved in (.+\.qsnap)/.exec(await status())?.[1] ?? expect.fail();
+    onTestFinished(() => rmSync(resolve(file, '../..'), { recursive: true }));
+  },
+);
 
 it.for([
   ['data', 'replaced', true],
@@ -105,13 +111,14 @@ it.for([
   onTestFinished(() => process.seteuid?.(0));
   const directories = { dataDir: `${top}/data`, dataLogDir: `${top}/log` };
   const { storage } = await recover(new NodeDisk(), directories);
-  onTestFinished(() => storage.close());
   const path = `${top}/${name}`;
   if (state === 'emptied') rmSync(`${path}/quoll`, { recursive: true });
   if (state === 'replaced') renameSync(path, `${top}/gone`);
   mkdirSync(path, { recursive: true });
   chmodSync(path, 0);
   onTestFinished(() => chmodSync(path, 0o700));
+  // Runs first, while the directory is still inaccessible.
+  onTestFinished(() => storage.close());
   const files = storage.neededFiles;
   if (!isLost) return expect(files.inspect()).rejects.toThrow('EACCES');
   expect(await files.areDirectoriesInPlace()).toBe(false);

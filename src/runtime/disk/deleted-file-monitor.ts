@@ -1,6 +1,6 @@
 import { errorOf } from '../../base/error-of.ts';
 import { type Clock, sleep } from '../../io/clock.ts';
-import { DiskError } from '../../io/disk.ts';
+import { DiskError, isDiskError } from '../../io/disk.ts';
 import type { Logger } from '../../io/logger.ts';
 import { type PeriodicTask, schedulerOf } from '../../io/scheduler.ts';
 import type { Replica } from '../../replica/replica.ts';
@@ -126,8 +126,9 @@ export class DeletedFileMonitor {
       else if (!this.note(found) || isLast) await this.repair(found);
       this.hasFailed = false;
     } catch (error) {
-      // The process must go on, because its memory may hold the only copy.
-      if (!(error instanceof DiskError)) onFatal(errorOf(error));
+      const isTaken = this.isDetached && isDiskError(error, 'ELOCKED');
+      // Otherwise the process must go on, because its memory may hold the only copy.
+      if (!(error instanceof DiskError) || isTaken) onFatal(errorOf(error));
       else if (!this.hasFailed) logger.warn({ error }, 'cannot check or restore the data files');
       this.hasFailed = true;
     }

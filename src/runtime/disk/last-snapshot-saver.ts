@@ -6,6 +6,7 @@ import type { Snapshotter } from '../../replica/snapshotter.ts';
 import {
   adviceToRestore,
   adviceToSave,
+  COPY_AWAY,
   COPY_OUT,
 } from '../../server/service/lost-directory-advice.ts';
 import type { Condition } from '../../server/service/state.ts';
@@ -55,7 +56,12 @@ export class LastSnapshotSaver {
     const { dataDir, snapshots } = this.paths;
     const detail = `its data at zxid ${zxidText(saved.zxid)} is saved in ${snapshots}/${saved.name}`;
     const advice = adviceToRestore(shellWord(dataDir), serverId);
-    return { code, detail, advice: file.fallback === null ? advice : `${COPY_OUT} ${advice}` };
+    if (file.fallback === null) return { code, detail, advice };
+    return {
+      code,
+      detail,
+      advice: `${file.fallback.isInContainer ? COPY_OUT : COPY_AWAY} ${advice}`,
+    };
   }
 
   async inspect(): Promise<void> {
@@ -104,7 +110,7 @@ export class LastSnapshotSaver {
       return `fix the error in its log, such as a full disk, so that it can write to ${paths.snapshots}`;
     }
     if (place === 'occupied' && this.options.file.fallback !== null)
-      return `move the other files out of ${paths.own} in its container`;
+      return `move the other files out of ${paths.own}`;
     // `install` also changes the owner and mode of a directory that exists.
     const { fallback } = this.options.file;
     const directories = fallback === null ? [paths.own, paths.snapshots] : [paths.snapshots];
@@ -116,7 +122,7 @@ export class LastSnapshotSaver {
         ? `create the directory ${paths.snapshots}`
         : `run "install -d -m 700 -o ${userId} ${directories.map(shellWord).join(' ')}"`;
     const clear = place === 'occupied' ? `move ${paths.own}, which has other files, away and ` : '';
-    const where = fallback === null ? 'on its machine' : 'in its container';
+    const where = fallback?.isInContainer ? 'in its container' : 'on its machine';
     return `${clear}${create} ${where}, so that it saves its data there`;
   }
 }

@@ -5,6 +5,9 @@ export const STOP_NOTHING =
 /** For a file in /var/tmp, which may not outlast the container's process. */
 export const COPY_OUT =
   'First copy the saved file out of the container, and create the deleted directory on the host again, with its former owner.';
+/** The same if dataDir cannot be reached. */
+export const COPY_AWAY =
+  "First copy the saved file out of its temporary directory. Before the next start, let the server's user enter all parents of dataDir, and remount a stale volume.";
 const MOUNT = 'If the directory is only unmounted or moved, put it back, and the server resumes.';
 const REPLACE =
   'If a quorum still serves, stop this server, move the directory quoll out of its dataDir and dataLogDir, write its id to the file myid in dataDir, and start it.';

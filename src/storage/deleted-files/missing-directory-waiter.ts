@@ -61,6 +61,16 @@ export class MissingDirectoryWaiter {
     }
   }
 
+  /**
+   * For a write to an open file that has failed with `error`. On a network file system, even such
+   * a write needs its directory.
+   */
+  retryIfMissing<T>(error: unknown, write: () => Promise<T>): Promise<T> {
+    return isDiskError(error, 'ENOENT') && this.watcher !== null
+      ? this.run(write)
+      : Promise.reject(error);
+  }
+
   /** False if nothing watches the directories any more. */
   private async reportAndWait(): Promise<boolean> {
     if (this.watcher === null) return false;

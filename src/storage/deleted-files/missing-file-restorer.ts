@@ -1,4 +1,4 @@
-import { isDiskError } from '../../io/disk.ts';
+import { DiskError, isDiskError } from '../../io/disk.ts';
 import { listIfThere } from '../files.ts';
 import type { LogWriter } from '../log/log-writer.ts';
 import { indexAfter, type Segment } from '../log/segment-file.ts';
@@ -63,12 +63,36 @@ export class MissingFileRestorer {
     const isInPlace = async (): Promise<boolean> =>
       !this.isDetached && this.areDirectoriesInPlace();
     this.parts.directories.watch(onMissing && { isInPlace, onMissing });
+    if (onMissing === null) return;
+    const [own, log] = this.parts.locks.map(({ lease }) => lease);
+    if (own) own.areFilesGone = () => this.areOwnFilesGone();
+    // A process that has taken both directories trims the log.
+    if (log) log.areFilesGone = async () => own?.state !== 'revoked' && this.isLogGone();
+  }
+
+  /** A process that takes the directory over keeps all of these. */
+  private async areOwnFilesGone(): Promise<boolean> {
+    const { disk, paths, superblock } = this.parts;
+    if (!(await this.areDirectoriesInPlace()) || !(await superblock.isAnyAtPath())) return true;
+    return (await disk.idOf(paths.snapshots)) === null;
+  }
+
+  private async isLogGone(): Promise<boolean> {
+    if ((await this.currentId('log')) !== this.ids.log) return true;
+    return !(await this.log.openSegments[0]?.file.isAtPath());
   }
 
   /** While the log is being written, it may report a segment that has only been closed. */
   async inspect(): Promise<MissingFiles> {
     const { disk, paths, superblock } = this.parts;
     if ((await this.currentId('own')) !== this.ids.own) return this.detached([paths.own]);
+    const leases = this.parts.locks.map(({ lease }) => lease?.state);
+    if (this.isDetached && leases.includes('revoked')) {
+      const message = `lost the lock on ${paths.own} or its log while the directory was away; another process may be using it`;
+      throw new DiskError('ELOCKED', paths.own, message);
+    }
+    if (leases.includes('lost'))
+      return this.detached([leases[0] === 'lost' ? paths.own : paths.log]);
     const hasSnapshotDirectory = (await disk.idOf(paths.snapshots)) !== null;
     if (!hasSnapshotDirectory && this.snapshots.newestSlot > 0)
       return this.detached([paths.snapshots]);

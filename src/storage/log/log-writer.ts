@@ -4,7 +4,7 @@ import { equalBytes, viewOf } from '../../base/bytes.ts';
 import { LOG_BODY_BYTES_MAX } from '../../base/limits.ts';
 import { TAGGED_KIND } from '../../base/tagged-kind.ts';
 import { type DiskFile, isDiskError } from '../../io/disk.ts';
-import { withoutFirst, writeZeros, ZEROS } from '../files.ts';
+import { withoutFirst, writeAll, writeZeros, ZEROS } from '../files.ts';
 import { rewriteSegment } from '../recovery/loss.ts';
 import type { LogStart } from '../superblock/superblock.ts';
 import type { LogEntry } from '../types.ts';
@@ -180,7 +180,8 @@ export class LogWriter {
     }
     const failure = this.failure ?? this.syncer.failure;
     if (failure !== null) {
-      queueMicrotask(() => done(failure));
+      // The failure is permanent, but it must not end a server whose directory is lost.
+      this.options.directories.retryIfMissing(failure, () => Promise.reject(failure)).catch(done);
       return;
     }
     this.entries = entries;
@@ -264,6 +265,8 @@ export class LogWriter {
       // the kernel may have dropped their pages.
       this.goOn = () => this.writeBuffers();
       this.preallocator.noteFull();
+    } else if (isDiskError(error, 'ENOENT')) {
+      this.rewriteWhenInPlace(error);
     } else if (error !== null || written === 0) {
       this.fail(error ?? new Error(`${this.current.path}: write returned 0 bytes`));
     } else if (written < this.bytesLeft) {
@@ -275,6 +278,19 @@ export class LogWriter {
       this.finishWrite();
     }
   };
+
+  private rewriteWhenInPlace(error: unknown): void {
+    const { options } = this;
+    const write = async (): Promise<void> => {
+      if (this.entries.some(isTagged)) await tagSegments(options, this.openSegments);
+      await writeAll(this.file, this.buffers, this.writeAt);
+    };
+    options.directories.retryIfMissing(error, write).then(
+      () => this.finishWrite(),
+      (failure: Error) =>
+        isDiskError(failure, 'ENOSPC') ? this.onWritten(failure, 0) : this.fail(failure),
+    );
+  }
 
   private finishWrite(): void {
     const { current } = this;

@@ -1,4 +1,4 @@
-import { DiskError, isDiskError } from '../../io/disk.ts';
+import { type DirectoryLock, DiskError, isDiskError } from '../../io/disk.ts';
 import { listIfThere, removeIfThere, type StoragePaths, withFile } from '../files.ts';
 import type { LogWriter } from '../log/log-writer.ts';
 import type { StorageParts } from '../parts.ts';
@@ -25,6 +25,7 @@ export interface SavedSnapshot extends SnapshotHeader {
 }
 
 type Directories = Pick<StoragePaths, 'own' | 'snapshots'>;
+type Fallback = Directories & { readonly isInContainer: boolean };
 
 /** Recovery ignores such a name. It would take a log that ends before the snapshot for corrupt. */
 const UNLISTED_PREFIX = 'last-';
@@ -36,10 +37,10 @@ export class LastSnapshotFile {
   /** Null if there is none, or if `inspect` has found it gone. */
   saved: SavedSnapshot | null = null;
   /**
-   * Takes the place of `<dataDir>/quoll` if dataDir is deleted but still mounted, as in a container
-   * whose host has removed it. Nothing can be created in such a directory, or mounted on it.
+   * Takes the place of `<dataDir>/quoll` if no new directory there would help: dataDir is deleted
+   * but still mounted in a container, is a stale NFS mount, or has an inaccessible parent.
    */
-  fallback: Directories | null = null;
+  fallback: Fallback | null = null;
   private temporary: { readonly path: string; readonly id: string | null } | null = null;
   private readonly parts: StorageParts;
   private readonly originalId: string | null;
@@ -74,11 +75,11 @@ export class LastSnapshotFile {
     const { plainDisk: disk, paths, superblock } = this.parts;
     const { saved } = this;
     if (saved !== null && !(await this.isAtPath(saved))) this.saved = null;
-    const id = await disk.idOf(paths.own);
-    this.fallback = id === null ? await this.findFallback() : null;
+    this.fallback = await this.findFallback();
     if (this.fallback !== null) return this.inspectNew(this.fallback);
+    const id = await disk.idOf(paths.own);
     if (id === null) return (await disk.idOf(paths.dataDir)) === null ? 'no-data-dir' : 'missing';
-    if (id !== this.originalId) return this.inspectNew(paths);
+    if (id !== this.originalId || isLost(this.parts.locks[0])) return this.inspectNew(paths);
     if (!(await superblock.isAnyAtPath()) && (await isFormatted(disk, paths.own)))
       return 'occupied';
     return (await disk.idOf(paths.snapshots)) === null ? 'missing' : 'original';
@@ -94,10 +95,11 @@ export class LastSnapshotFile {
     source: SliceSource,
     isStored: boolean,
   ): Promise<void> {
-    const { plainDisk: disk, paths } = this.parts;
+    const { plainDisk: disk, paths, locks } = this.parts;
     const directory = (this.fallback ?? paths).snapshots;
-    const isListed = place === 'original' && isStored;
+    const isListed = place === 'original' && isStored && !locks.some(isLost);
     const name = (isListed ? '' : UNLISTED_PREFIX) + snapshotName(header.slot);
+    const path = `${directory}/${name}`;
     const beforeNaming = async (): Promise<void> => {
       if (isListed) await this.log.sync();
       if ((await this.inspect()) === place) return;
@@ -106,9 +108,10 @@ export class LastSnapshotFile {
     if (isListed) await this.snapshots.write(header, source, beforeNaming);
     else {
       this.ownNames.add(name).add(`${name}.tmp`);
+      if (place === 'new') locks[0]?.lease?.exemptPaths.add(path).add(`${path}.tmp`);
       await this.snapshots.writeUnlisted(name, header, source, beforeNaming, directory);
     }
-    const id = await disk.idOf(`${directory}/${name}`);
+    const id = await disk.idOf(path);
     if (this.saved?.name !== name) await this.discard();
     this.saved = id === null ? null : { ...header, directory, name, id };
   }
@@ -122,12 +125,17 @@ export class LastSnapshotFile {
       await removeIfThere(plainDisk, `${saved.directory}/${saved.name}`);
   }
 
-  private async findFallback(): Promise<Directories | null> {
+  private async findFallback(): Promise<Fallback | null> {
     const { plainDisk, paths } = this.parts;
     const status = withFile(plainDisk, paths.dataDir, async (directory) => directory.status?.());
-    if (!(await status.catch(() => null))?.isUnlinked) return null;
+    const isInContainer = (await status.catch(() => null))?.isUnlinked === true;
+    const isReachable = await plainDisk.idOf(paths.dataDir).then(
+      () => true,
+      () => false,
+    );
+    if (isReachable && !isInContainer) return null;
     const own = await this.privateDirectory();
-    return own === null ? null : { own, snapshots: `${own}/snapshots` };
+    return own === null ? null : { own, snapshots: `${own}/snapshots`, isInContainer };
   }
 
   /**
@@ -164,4 +172,8 @@ export class LastSnapshotFile {
   private async isAtPath({ directory, name, id }: SavedSnapshot): Promise<boolean> {
     return (await this.parts.plainDisk.idOf(`${directory}/${name}`)) === id;
   }
+}
+
+function isLost(lock: DirectoryLock | undefined): boolean {
+  return lock?.lease?.state === 'lost';
 }

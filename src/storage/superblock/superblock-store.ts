@@ -1,6 +1,7 @@
 import type { Checksums } from '../../io/checksums.ts';
 import type { Disk, DiskFile } from '../../io/disk.ts';
 import { differsOnDevice, type RewritableFile } from '../checking/device-content.ts';
+import type { MissingDirectoryWaiter } from '../deleted-files/missing-directory-waiter.ts';
 import type { DiskSpaceReserve } from '../space/reserve.ts';
 import {
   createSuperblocks,
@@ -16,6 +17,7 @@ export interface SuperblockPlace {
   readonly checksums: Checksums;
   readonly directory: string;
   readonly reserve: DiskSpaceReserve;
+  readonly directories: MissingDirectoryWaiter;
 }
 
 /**
@@ -134,7 +136,8 @@ export class SuperblockStore {
 
   /** Changes the given fields durably. Updates are serialized. */
   update(change: Partial<SuperblockContent>): Promise<void> {
-    return this.inTurn(() => this.write(change));
+    const write = (): Promise<void> => this.inTurn(() => this.write(change));
+    return write().catch((error: unknown) => this.place.directories.retryIfMissing(error, write));
   }
 
   /** Serializes `work`. `close` waits for it, because the OS reuses a closed file descriptor. */

@@ -1,7 +1,7 @@
-import { chmod, open, rm, writeFile } from 'node:fs/promises';
-import { dirname } from 'node:path';
+import { chmod, open, readdir, rm, writeFile } from 'node:fs/promises';
+import { basename, dirname } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { DiskError } from '../../disk.ts';
+import { type DirectoryLease, DiskError } from '../../disk.ts';
 import { fs } from '../files/file-calls.ts';
 
 export const RENEW_MS = 1_000;
@@ -9,12 +9,15 @@ export const RENEW_MS = 1_000;
 const VALID_INTERVALS = 3;
 /** A lease that does not change for this many intervals is revoked. */
 const EXPIRY_INTERVALS = 7;
+/** After the lease has gone, a deletion of its directory has this long to reach the other files. */
+const DELETION_INTERVALS = 10;
 
 const held = new Set<LockLease>();
 
 /** The lease that must be valid while `path` is modified, if its directory needs one. */
 export function leaseCovering(path: string): LockLease | undefined {
-  return [...held].findLast((lease) => path.startsWith(`${dirname(lease.path)}/`));
+  const lease = [...held].findLast((one) => path.startsWith(`${dirname(one.path)}/`));
+  return lease?.exemptPaths.has(path) ? undefined : lease;
 }
 
 /**
@@ -22,16 +25,19 @@ export function leaseCovering(path: string): LockLease | undefined {
  * kernel cannot, such as to another NFS client. Times are compared for equality only, so the
  * hosts' clocks need not agree. Removing the file fences the holder: its next renewal fails.
  */
-export class LockLease {
+export class LockLease implements DirectoryLease {
+  state: DirectoryLease['state'] = 'held';
+  areFilesGone: DirectoryLease['areFilesGone'] = null;
+  readonly exemptPaths: Set<string> = new Set();
   readonly path: string;
-  private readonly validMs: number;
+  private readonly renewMs: number;
   private readonly timer: NodeJS.Timeout;
   private renewed = { wallMs: 0, monotonicMs: 0 };
   private renewal: Promise<void> | null = null;
 
   private constructor(path: string, renewMs: number) {
     this.path = path;
-    this.validMs = VALID_INTERVALS * renewMs;
+    this.renewMs = renewMs;
     // The next write reports a failure, through `confirm`.
     this.timer = setInterval(() => this.renew().catch(() => {}), renewMs).unref();
   }
@@ -48,13 +54,14 @@ export class LockLease {
     held.add(this);
   }
 
-  /** Resolves once no other process can hold the directory; rejects if the lease was revoked. */
+  /** Resolves once no other process can hold the directory; rejects if the lease is gone. */
   async confirm(): Promise<void> {
     while (!this.isValid()) await this.renew();
   }
 
   async release(): Promise<void> {
     clearInterval(this.timer);
+    this.areFilesGone = null;
     held.delete(this);
     await rm(this.path, { force: true });
   }
@@ -62,24 +69,60 @@ export class LockLease {
   /** The monotonic clock may stop during a suspend, and the wall clock may be set back. */
   isValid(): boolean {
     const { wallMs, monotonicMs } = this.renewed;
-    return Math.max(Date.now() - wallMs, performance.now() - monotonicMs) < this.validMs;
+    return (
+      Math.max(Date.now() - wallMs, performance.now() - monotonicMs) <
+      VALID_INTERVALS * this.renewMs
+    );
   }
 
   private renew(): Promise<void> {
-    this.renewal ??= new Promise((resolve, reject) => {
-      const started = { wallMs: Date.now(), monotonicMs: performance.now() };
-      fs.utimes(this.path, started.wallMs / 1000, started.wallMs / 1000, (error) => {
-        this.renewal = null;
-        if (error === null) {
-          this.renewed = started;
-          resolve();
-          return;
-        }
-        const message = `lost the lock on ${dirname(this.path)}; another process may be using the directory: ${error.message}`;
-        reject(new DiskError('ELOCKED', this.path, message, error));
-      });
+    this.renewal ??= this.renewOrExplain().finally(() => {
+      this.renewal = null;
     });
     return this.renewal;
+  }
+
+  private async renewOrExplain(): Promise<void> {
+    const directory = dirname(this.path);
+    const areFilesGone = async (): Promise<boolean> =>
+      (await this.areFilesGone?.().catch(() => this.state === 'lost')) === true;
+    for (let attempt = 0; ; attempt++) {
+      const started = { wallMs: Date.now(), monotonicMs: performance.now() };
+      const error = await new Promise<NodeJS.ErrnoException | null>((done) =>
+        fs.utimes(this.path, started.wallMs / 1000, started.wallMs / 1000, done),
+      );
+      // Also after a success: a copy of the directory has a copy of the lease, which proves nothing.
+      if ((error !== null || this.state !== 'held') && (await areFilesGone())) {
+        this.state = 'lost';
+        throw new DiskError(
+          'ENOENT',
+          this.path,
+          `${directory} was removed, emptied, unmounted or replaced`,
+        );
+      }
+      if (error === null) {
+        this.state = 'held';
+        this.renewed = started;
+        return;
+      }
+      const isMissing = error.code === 'ENOENT' || error.code === 'ESTALE';
+      if (!isMissing || !(await this.mayBeDeletion(attempt))) {
+        if (isMissing) this.state = 'revoked';
+        const message = `lost the lock on ${directory}; another process may be using the directory: ${error.message}`;
+        throw new DiskError('ELOCKED', this.path, message, error);
+      }
+      await sleep(this.renewMs);
+    }
+  }
+
+  /** `rm -r` may remove the lease long before the other files. A takeover leaves its own claim. */
+  private async mayBeDeletion(attempt: number): Promise<boolean> {
+    if (this.areFilesGone === null || this.state === 'revoked' || attempt >= DELETION_INTERVALS)
+      return false;
+    const names = await readdir(dirname(this.path)).catch(() => []);
+    return !names.some(
+      (name) => name.startsWith('lock-') && name.includes('.') && name !== basename(this.path),
+    );
   }
 }
 

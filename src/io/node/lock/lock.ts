@@ -40,7 +40,8 @@ export async function lockDirectory(
   const host = { ...(await inspectHost(directory)), ...overrides };
   const own = new Map<string, DirectoryLock>();
   const release = async (): Promise<void> => {
-    for (const claim of [...own.values()].reverse()) await claim.release();
+    // The directory may be inaccessible by now. The next holder removes a claim that stays.
+    for (const claim of [...own.values()].reverse()) await claim.release().catch(() => {});
   };
   try {
     const lease = await makeClaims(directory, host, own);
@@ -50,7 +51,7 @@ export async function lockDirectory(
     await removeStale(directory, host, names.filter((name) => !own.has(name)).flatMap(parseClaim));
     await lease?.confirm();
     lease?.enforce();
-    return { release };
+    return { release, lease: lease ?? undefined };
   } catch (error) {
     await release();
     if (error instanceof DiskError) throw error;
