@@ -135,6 +135,20 @@ it('keeps a note after the peers have repaired a corrupt log', async () => {
   expect(site.server(2).status.corruptFiles.count).toBe(1);
 });
 
+it.each(['all segments', 'the empty segments'])(
+  'does not blame the disk if %s of a log were missing',
+  async (which) => {
+    const { site, status } = await ensemble();
+    site.kill(2);
+    const { disk } = site.server(2);
+    const segments = disk.paths().filter((path) => path.endsWith('.qlog'));
+    for (const path of segments.slice(which === 'all segments' ? 0 : 1)) disk.loseEntry(path);
+    site.restart(2);
+    await site.wait(15);
+    expect(await status()).toEqual(['healthy']);
+  },
+);
+
 it('after a recovery, says that the survivor has the data and waits for the others', async () => {
   const { site, status } = await ensemble();
   for (const id of [2, 3]) site.stop(id, 'kill');

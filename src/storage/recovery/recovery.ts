@@ -127,6 +127,8 @@ interface Break {
   readonly error: StorageError;
   /** The log's files are absent, so nothing of it is truncated. */
   readonly isLogAbsent?: true;
+  /** A file is missing, which says nothing about the disk. */
+  readonly isMissing?: true;
 }
 
 /**
@@ -224,7 +226,7 @@ export class LogRecovery {
         : [newest.path, GIVEN_UP];
     const advice = await missingLogAdvice(place.disk, paths);
     const error = new StorageError('damage', file, -1, this.anchor.slot + 1, what, advice);
-    return { index: 0, offset: 0, to: 0, error, isLogAbsent: true };
+    return { index: 0, offset: 0, to: 0, error, isLogAbsent: true, isMissing: true };
   }
 
   private badFile(index: number, start: number): Break | null {
@@ -235,7 +237,7 @@ export class LogRecovery {
     const sequence = index === start ? segment.sequence : this.segmentAt(index - 1).sequence + 1;
     if (segment.sequence === sequence) return null;
     const missing = `${this.options.place.directory}/${hex16(sequence)}.qlog`;
-    return this.fileBreak(index, missing, slot, 'the segment is missing');
+    return { ...this.fileBreak(index, missing, slot, 'the segment is missing'), isMissing: true };
   }
 
   private async *scan(
@@ -353,7 +355,10 @@ export class LogRecovery {
     if (newest.firstSlot === 0) return null;
     const missing = `${this.options.place.directory}/${hex16(newest.sequence + 1)}.qlog`;
     const what = 'the last segment is missing';
-    return this.fileBreak(this.found.length, missing, this.tail.slot + 1, what);
+    return {
+      ...this.fileBreak(this.found.length, missing, this.tail.slot + 1, what),
+      isMissing: true,
+    };
   }
 
   /**
@@ -379,7 +384,7 @@ export class LogRecovery {
     const needsAdvice = broken.isLogAbsent && !acceptLoss;
     const advice = needsAdvice ? `. ${missingMemberLogAdvice(this.options.paths)}` : '';
     report.warnings.push(`${fate}: ${finding}${advice}`);
-    report.corruptFiles.push(broken.error.file);
+    if (!broken.isMissing) report.corruptFiles.push(broken.error.file);
     if (!acceptLoss) report.damage = { slot, message };
     const isPart = broken.offset > SEGMENT_HEADER_BYTES;
     const whole = isPart ? broken.index + 1 : broken.index;
