@@ -17,6 +17,7 @@ export const causes = {
   QuollServerDown: { up: 0 },
   QuollNotServing: { quoll_serving: 0 },
   QuollNeedsAttention: { 'quoll_reason{reason="watches-full",severity="warning"}': 1 },
+  QuollDataDirectoryLost: { 'quoll_reason{reason="data-directory-lost",severity="warning"}': 1 },
   QuollTreeFull: { 'quoll_reason{reason="tree-full",severity="warning"}': 1 },
   QuollVoterOutOfSync: { synced_followers: 1, quorum_size: 3 },
   QuollFrequentElections: { looking_count: '0+1' },

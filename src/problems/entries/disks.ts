@@ -153,6 +153,7 @@ export const DISKS: Entries = {
       'If a quorum still serves, replace the member. Otherwise copy the files away, stop all servers, restore the highest zxid into empty directories, and write `myid` again.',
     ],
     causes: "The server's files are no longer at their paths.",
+    alerts: ['QuollDataDirectoryLost'],
     logs: [
       'data directory was removed, emptied or unmounted: acknowledging no writes until it is back',
       'saved the data in memory as a last snapshot',

@@ -93,6 +93,7 @@ export const drills = {
     const purge = `until rm -rf ${DATA}; do :; done; sed -i /^quoll/d /etc/passwd /etc/group`;
     await site.each((one) => one.run(purge));
     await site.expectAlert('QuollNeedsAttention');
+    await site.expectAlert('QuollDataDirectoryLost');
     const backup = await first.attempt(`quoll backup /mnt/backup/b.qsnap --config ${CONFIG}`);
     const statusCommand = printed(backup.text, /status/);
     const adviceOfAll = (pattern) =>

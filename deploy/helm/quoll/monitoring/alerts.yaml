@@ -49,6 +49,14 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} reports {{ $labels.reason }}"
           description: "For the steps, run quoll explain {{ $labels.reason }}"
+      - alert: QuollDataDirectoryLost
+        # Such a server still answers reads, and a restart may lose the only copy of the data.
+        expr: quoll_reason{reason="data-directory-lost"}
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} has lost its data directory. Do not restart it"
+          description: For the steps, run quoll explain QuollDataDirectoryLost
       - alert: QuollTreeFull
         expr: quoll_reason{reason="tree-full"}
         for: 1m
