@@ -41,7 +41,7 @@ const BEHIND_MS = 30_000;
 const OVERDUE_PERIODS = 6;
 const FLUSH_MS = 2_000;
 const FLUSH_POLL_MS = 10;
-/** `GAP_GRACE_MS` during a flush. It counts from a peer's last upload, not from the shutdown. */
+/** `GAP_GRACE_MS` during a flush. It counts from a peer's last upload before the shutdown. */
 const FLUSH_GAP_GRACE_MS = 1_000;
 /** A flush that lasts looks this often for a gap. Peers no longer announce their uploads then. */
 const FLUSH_LINK_MS = 200;
@@ -264,10 +264,12 @@ export class Archiver implements ArchiveStatus {
     if (this.checkpoint === 'due') this.takeCheckpoint();
   }
 
-  /** A peer has uploaded the object with this name. */
+  /** A peer has uploaded the object with this name, or has called `ObjectWriter.announceOffer`. */
   onAnnounced(name: string): void {
     this.tipTracker.onAnnounced(name);
-    if (!this.isUploader || parseIndexName(this.writer.cluster, name)?.kind !== 'gap') return;
+    const object = parseIndexName(this.writer.cluster, name);
+    if (object?.kind === 'link') this.gapLinker.noteOffer(object);
+    if (!this.isUploader || object?.kind !== 'gap') return;
     this.isOvertakenByGap = true;
     this.linkAcrossGaps();
   }
@@ -440,12 +442,6 @@ export class Archiver implements ArchiveStatus {
     return Math.max(0, Math.min(FLUSH_GAP_GRACE_MS, FLUSH_MS - GAP_NOTICED_MS - requestsMs));
   }
 
-  /** A dead uploader's last object restarts the wait for a gap, so a flush must find it early. */
-  private get needsFlushListing(): boolean {
-    if (this.pace !== 'flush' || this.canContinue) return false;
-    return this.nowMs - this.listingAgeMs < this.flushEndsAtMs - FLUSH_MS;
-  }
-
   private get isOverdue(): boolean {
     const { intervalMs, tuning } = this.options;
     const { pendingSinceMs, tip } = this.progress;
@@ -454,14 +450,15 @@ export class Archiver implements ArchiveStatus {
       pendingSinceMs === null
         ? this.quietSinceMs + 1.5 * tuning.markMs
         : Math.max(pendingSinceMs + waitMs, this.quietSinceMs);
-    return this.nowMs >= dueMs + this.graceMs;
+    // A peer's uploads do not prolong the wait of a flush, because that peer may end at any moment.
+    const latestMs = pendingSinceMs === null ? dueMs : this.flushEndsAtMs - FLUSH_MS;
+    return this.nowMs >= Math.min(dueMs, latestMs) + this.graceMs;
   }
 
   private async takeOverIfOverdue(): Promise<void> {
     const wasCurrent = this.listing.kind === 'current';
     if (wasCurrent && (await this.tipTracker.follow())) this.onRival();
-    const isRecent = this.listingAgeMs < this.options.tuning.maintenanceMs;
-    if (!this.isOverdue && isRecent && !this.needsFlushListing) return;
+    if (!this.isOverdue && this.listingAgeMs < this.options.tuning.maintenanceMs) return;
     const { rival } = await this.look();
     // After an outage every server is overdue, so the wait by rank starts again.
     if (!wasCurrent) this.quietSinceMs = this.nowMs;
@@ -578,7 +575,8 @@ export class Archiver implements ArchiveStatus {
     const { source, tuning } = this.options;
     if (tip === null || source.preferred() === null) return false;
     await this.look();
-    if (this.progress.tip?.slot !== tip.slot) return true;
+    const hasAdvanced = this.progress.tip?.slot !== tip.slot;
+    if (hasAdvanced && (this.pace !== 'flush' || this.canContinue)) return true;
     // A gap that a shutdown leaves without its snapshot and its links would only hinder a restore.
     const gapMs = GAP_NOTICED_MS + REQUESTS_PER_GAP * this.listingTookMs;
     if (this.nowMs + gapMs > this.flushEndsAtMs) return true;

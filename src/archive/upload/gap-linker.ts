@@ -1,5 +1,5 @@
 import { errorOf } from '../../base/error-of.ts';
-import { type LogPoint, pointText } from '../names.ts';
+import { type IndexObject, type LogPoint, pointText, samePoint } from '../names.ts';
 import type { IndexEntry } from '../span.ts';
 import type { LogUpload } from './log-upload.ts';
 import type { ArchiveTipTracker } from './tip-tracker.ts';
@@ -25,9 +25,16 @@ export class GapLinker {
   /** The listing and the links in progress, or null. It never rejects. */
   running: Promise<void> | null = null;
   private readonly parts: GapLinkerParts;
+  /** The end of the last log object that each peer has begun to send, by server id. */
+  private readonly offers = new Map<number, LogPoint>();
 
   constructor(parts: GapLinkerParts) {
     this.parts = parts;
+  }
+
+  /** Ignores a link that is not from `ObjectWriter.announceOffer`. */
+  noteOffer({ serverId, from, to }: IndexObject): void {
+    if (samePoint(from, to)) this.offers.set(serverId, to);
   }
 
   /** Lists the archive from `fromSlot` on, and links its ends. Does nothing while `running`. */
@@ -44,7 +51,9 @@ export class GapLinker {
     const { listed } = await tipTracker.list(fromSlot, progress.newest?.slot ?? 0);
     const last = await this.lastOwnPoint(listed);
     if (last === null) return;
-    const points = listed.map(({ to }) => to).concat(logUpload.lastOffered ?? []);
+    const points = listed
+      .map(({ to }) => to)
+      .concat(logUpload.lastOffered ?? [], [...this.offers.values()]);
     const ends = endsAmong(points, listed).filter(
       ({ slot }) => slot >= fromSlot && slot < last.slot,
     );

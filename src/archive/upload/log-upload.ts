@@ -54,6 +54,7 @@ export class LogUpload {
     const to = pointOf(end);
     const content = encodeLog({ previous, digest, entries });
     this.lastOffered = to;
+    this.writer.announceOffer(to);
     await this.writer.putIndex({ kind: 'log', from: tip, to, zxid, timeMs }, content);
     this.last = { slot: end.slot, hash: end.hash.slice() };
     progress.advance(to);

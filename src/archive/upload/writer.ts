@@ -1,6 +1,12 @@
 import { hexOf } from '../../base/bytes.ts';
 import { nameOf } from '../../base/path.ts';
-import { type IndexObject, indexObject, type ObjectFields, WRITER_ID_BYTES } from '../names.ts';
+import {
+  type IndexObject,
+  indexObject,
+  type LogPoint,
+  type ObjectFields,
+  WRITER_ID_BYTES,
+} from '../names.ts';
 import type { MissingArchiveDetector } from './missing-archive.ts';
 import type { UploadOptions } from './source.ts';
 import type { UploadProgress } from './upload-progress.ts';
@@ -34,8 +40,24 @@ export class ObjectWriter {
   }
 
   async putIndex(fields: Fields, content: Uint8Array = EMPTY): Promise<IndexObject> {
+    const object = this.objectOf({ bytes: content.length, ...fields });
+    await this.put(object.key, content);
+    this.missingDetector.uploaded(object);
+    this.options.source.announce(nameOf(object.key));
+    return object;
+  }
+
+  /**
+   * Tells the peers where the next log object ends, because the store may keep it even if this
+   * server dies. The name is that of a link in place, which no version takes for progress.
+   */
+  announceOffer(end: LogPoint): void {
+    this.options.source.announce(nameOf(this.objectOf({ kind: 'link', from: end, to: end }).key));
+  }
+
+  private objectOf(fields: Fields): IndexObject {
     const { objects, clock, source, retentionMs } = this.options;
-    const object = indexObject(this.cluster, {
+    return indexObject(this.cluster, {
       zxid: 0,
       timeMs: 0,
       epoch: Math.floor((this.progress.newest?.zxid ?? 0) / 2 ** 32),
@@ -43,15 +65,11 @@ export class ObjectWriter {
       writer: this.id,
       serverId: source.serverId,
       keyId: objects.keyId,
-      bytes: content.length,
+      bytes: 0,
       partBytes: 0,
       retentionMs: Math.min(retentionMs, Number.MAX_SAFE_INTEGER),
       ...fields,
     });
-    await this.put(object.key, content);
-    this.missingDetector.uploaded(object);
-    source.announce(nameOf(object.key));
-    return object;
   }
 
   async put(key: string, content: Uint8Array = EMPTY): Promise<void> {

@@ -20,7 +20,10 @@ export const ARCHIVE_BUGS: readonly PlantedBug[] = [
     ...common,
     name: 'an upload in flight is not linked to the gap of a stopping peer',
     breaks: 'one ensemble writes one history',
-    edits: [edit('archive/upload/log-upload.ts', 'this.lastOffered = to;', '')],
+    edits: [
+      edit('archive/upload/log-upload.ts', 'this.lastOffered = to;', ''),
+      edit('archive/upload/log-upload.ts', 'this.writer.announceOffer(to);', ''),
+    ],
     scenario: 'late-upload',
   },
   {

@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+import type { ProcessStatus } from '../../admin/process-status.ts';
 import { lagging, runLateUpload, runStopAll } from '../archive/stop-all.test-helper.ts';
 
 test.each([1, 2, 3, 4, 5, 6, 7, 8])(
@@ -8,8 +9,13 @@ test.each([1, 2, 3, 4, 5, 6, 7, 8])(
 
 test('an object that is stored after the stop has been linked in advance', () => runLateUpload(1));
 
-test('a trimmed voter that stops leaves no gap beside a working uploader', async () => {
-  const { site, ensemble, trimmed } = await lagging(1, 0.3);
+test('a trimmed voter that stops leaves no gap if the uploader catches up in time', async () => {
+  const { site, ensemble, trimmed } = await lagging(3, 0.3);
+  const firstSlot = (trimmed.status as ProcessStatus).clients?.storage.log.firstSlot ?? 0;
+  const lackingSlots = async () => firstSlot - 1 - (await site.read()).choose().head.slot;
+  site.bucket.logSeconds = 0.1;
+  while ((await lackingSlots()) > 12) await site.wait(0.2);
+  expect(await lackingSlots()).toBeGreaterThan(0);
   trimmed.shutDown();
   await site.wait(4);
   site.bucket.logSeconds = 0;
@@ -51,3 +57,32 @@ test.each([1, 3, 4, 8])(
   'a stop of all voters leaves one history in a distant store (seed %i)',
   (seed) => runStopAll(seed, 100_000),
 );
+
+test.each([
+  ['kill', 0.6],
+  ['kill', 1.2],
+  ['shutDown', 0],
+] as const)(
+  'the last write is archived if a slow uploader ends during the flush (%s at %f s)',
+  async (end, seconds) => {
+    const { site, ensemble, trimmed } = await lagging(1, 0.3);
+    await site.wait(0.2);
+    trimmed.shutDown();
+    await site.wait(seconds);
+    for (const server of ensemble.servers) if (server !== trimmed) server[end]();
+    await site.wait(5);
+    expect((await site.read()).histories).toHaveLength(1);
+    expect(await ensemble.archivedSlot()).toBe(ensemble.lastSlot);
+  },
+);
+
+test("the writer of a gap links a dead uploader's object that is stored later", async () => {
+  const { site, ensemble, trimmed } = await lagging(1, 10, true);
+  await site.wait(0.2);
+  for (const server of ensemble.servers) if (server !== trimmed) server.kill();
+  site.bucket.logSeconds = 0;
+  trimmed.shutDown();
+  await site.wait(15);
+  expect((await site.read()).histories).toHaveLength(1);
+  expect(await ensemble.archivedSlot()).toBe(ensemble.lastSlot);
+});
