@@ -105,15 +105,16 @@ export class LastSnapshotSaver {
 
   private get nextStep(): string {
     const { place, paths } = this;
+    const { fallback } = this.options.file;
     if (place === 'original' || place === 'new') {
       if (this.retryAtMs === null) return 'wait until it has saved its data';
       return `fix the error in its log, such as a full disk, so that it can write to ${paths.snapshots}`;
     }
-    if (place === 'occupied' && this.options.file.fallback !== null)
+    if (place === 'occupied' && fallback !== null)
       return `move the other files out of ${paths.own}`;
     // `install` also changes the owner and mode of a directory that exists.
-    const { fallback } = this.options.file;
-    const directories = fallback === null ? [paths.own, paths.snapshots] : [paths.snapshots];
+    const directories = [paths.snapshots];
+    if (fallback === null) directories.unshift(paths.own);
     if (place === 'no-data-dir') directories.unshift(paths.dataDir);
     // A number, because the purge of a package also deletes its user.
     const { userId } = this.options.io;

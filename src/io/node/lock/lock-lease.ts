@@ -91,7 +91,7 @@ export class LockLease implements DirectoryLease {
       const error = await new Promise<NodeJS.ErrnoException | null>((done) =>
         fs.utimes(this.path, started.wallMs / 1000, started.wallMs / 1000, done),
       );
-      // Also after a success: a copy of the directory has a copy of the lease, which proves nothing.
+      // Also after a success: the lease in a copy of the directory proves nothing.
       if ((error !== null || this.state !== 'held') && (await areFilesGone())) {
         this.state = 'lost';
         throw new DiskError(
