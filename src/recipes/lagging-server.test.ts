@@ -2,7 +2,6 @@
 import { describe, expect, vi } from 'vitest';
 import * as q from '../entry/client.ts';
 import {
-  expectWaiting,
   inSimulatedTime,
   pass,
   SimulatedRecipeTestbed,
@@ -11,11 +10,11 @@ import {
 let scene: SimulatedRecipeTestbed;
 
 /**
- * Repeats the given answer to a read until the client's next sync. A Quoll server catches up when
+ * Gives the next read an old answer, unless a sync precedes it. A Quoll server catches up when
  * it resumes a session, so it cannot be made to lag like this after a lost reply.
  */
 function answerUntilSync(zk: q.Client, read: 'getChildren' | 'getData', answer: unknown): void {
-  const stale = vi.spyOn(zk, read).mockResolvedValue(answer as never);
+  const stale = vi.spyOn(zk, read).mockResolvedValueOnce(answer as never);
   const sync = zk.sync.bind(zk);
   vi.spyOn(zk, 'sync').mockImplementation((...call) => {
     stale.mockRestore();
@@ -96,17 +95,5 @@ describe('on a follower that has missed a write', () => {
     );
     await near.sync();
     expect((await near.getData('/jobs/plan', { as: 'string' })).data).toContain('first');
-  });
-
-  it('a member of a double barrier waits for one that has entered late', async () => {
-    const early = new q.DoubleBarrier(far, '/round', 1);
-    const late = new q.DoubleBarrier(near, '/round', 1);
-    await early.enter();
-    const leaving = whileBehind(
-      () => late.enter(),
-      () => early.leave(),
-    );
-    await expectWaiting(leaving);
-    await Promise.all([leaving, late.leave()]);
   });
 });

@@ -36,13 +36,13 @@ it.each(PARTS)('a semaphore does not count the attempts of another %s', async (p
 
 it.each(PARTS)('a lock does not use the list of contenders of another %s', async (part) => {
   const mutexes = [new Mutex(zk, '/a'), new Mutex(...differingIn(part))];
-  const [first] = await Promise.all(mutexes.map((one) => one.acquire()));
+  const [, held] = await Promise.all(mutexes.map((one) => one.acquire()));
   const next = new Mutex(zk, '/a').acquire();
-  const other = new Mutex(...differingIn(part)).acquire();
+  const other = new Mutex(...differingIn(part)).acquire({ timeoutMs: 3_000 });
   await expectWaiting(next, other);
-  await first?.release();
-  await next;
-  await expectWaiting(other);
+  await held?.release();
+  await other;
+  await expectWaiting(next);
 });
 
 it("a writer does not use a reader's list of contenders, which omits readers", async () => {
