@@ -109,6 +109,27 @@ it('shows a contender of a lock only as far as it may be read', async () => {
   expect((await get('super', 'locks')).text).toContain('"label":"covert"');
 });
 
+it('names only unreadable znodes as such', async () => {
+  const { get, root } = await withTenants();
+  await root.write({ opcode: Op.setACL, path: '/teams/own', acl: UNREADABLE });
+  expect((await get('bob', 'largest')).json.unreadable.paths).toEqual(['/teams/own']);
+});
+
+it('obeys entries of the policy for single contenders of a lock', async () => {
+  const { get, root } = await withTenants();
+  await root.write({ ...LOCK, path: '/teams/own/lock-' });
+  await root.write({ ...LOCK, path: '/teams/own/covert-' });
+  const paths = {
+    '/teams/own/covert-0000000001': { access: {} },
+    '/teams/vault': { access: {} },
+    '/teams/vault/lock-0000000000': { access: { default: 'r' } },
+  };
+  await root.setPolicy({ tenants: [], paths });
+  expect((await get(null, 'locks')).json.items).toMatchObject([
+    { path: '/teams/own', waiterCount: 0 },
+  ]);
+});
+
 it('checks Host and Origin on the routes that open no session', async () => {
   const { http } = await startHttp(...LINES);
   for (const path of ['stats', '/commands/srst']) {

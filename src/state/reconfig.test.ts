@@ -150,6 +150,17 @@ describe('reconfig', () => {
     }
   });
 
+  it('is refused to a named tenant, whatever the ACL', () => {
+    const e = new Ensemble();
+    e.h.command({ kind: CommandKind.openEpoch, body: openEpochBody(false, 4) });
+    e.client.setACL(CONFIG, [{ perms: 31, ...APP }]);
+    const policy = { tenants: [{ name: 'app', members: [`digest:${APP.id}`] }], paths: {} };
+    expect(e.client.send({ opcode: Op.setPolicy, policy }).error).toBe(Err.ok);
+    e.client.identities = new Identities([APP]);
+    expect(e.client.send({ opcode: Op.setPolicy, policy: null }).error).toBe(Err.noAuth);
+    expect(e.reconfig({ leaving: '4' }).error).toBe(Err.noAuth);
+  });
+
   it('must be enabled, and needs an ensemble', () => {
     const e = new Ensemble();
     e.h.flags = 0;
