@@ -20,6 +20,8 @@ import type { ObjectWriter } from './writer.ts';
 
 /** A replica that lags by more announcements than this lists the store instead. */
 const ANNOUNCED_MAX = 64;
+/** More objects than end at the last slot of a recent gap. */
+const AHEAD_MAX = 32;
 /** One page of a listing. */
 const PAGE_NAMES = 1_000;
 /** A gap that stays ahead of this replica for longer is probably a clone's. */
@@ -202,18 +204,19 @@ export class ArchiveTipTracker {
 
   async list(fromSlot: number, toSlot: number): Promise<Listed> {
     const summary = new IndexSummary(ARCHIVE_TUNING.windowNames);
+    const next: IndexObject[] = [];
     for await (const object of listIndex(
       this.options.objects.store,
       this.writer.cluster,
       fromSlot,
     )) {
-      if (object.to.slot > toSlot) {
-        this.ahead = object;
-        return { listed: summary.finish(), ahead: object };
-      }
-      summary.add(object);
+      if (object.to.slot <= toSlot) summary.add(object);
+      else if (object.to.slot > (next[0] ?? object).to.slot || next.push(object) === AHEAD_MAX)
+        break;
     }
-    return { listed: summary.finish(), ahead: null };
+    // The mark and the snapshot at the end of a gap may be listed before the gap itself.
+    this.ahead = next.find(({ kind }) => kind === 'gap') ?? next[0] ?? this.ahead;
+    return { listed: summary.finish(), ahead: next[0] ?? null };
   }
 
   private noteKey(id: string): void {

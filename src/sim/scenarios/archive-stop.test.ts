@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import type { ProcessStatus } from '../../admin/process-status.ts';
 import { lagging, runLateUpload, runStopAll } from '../archive/stop-all.test-helper.ts';
 
-test.each([1, 2, 3, 4, 5, 6, 7, 8])(
+test.each([1, 2, 3, 4, 5, 6, 7, 8, 24, 64])(
   'a stop of all voters leaves a lagging archive with one history (seed %i)',
   (seed) => runStopAll(seed),
 );
