@@ -12,12 +12,18 @@ import {
   symlinkSync,
 } from 'node:fs';
 import { resolve } from 'node:path';
-import { beforeEach, expect, it, onTestFinished } from 'vitest';
+import { afterAll, beforeEach, expect, it, onTestFinished } from 'vitest';
 import { skipOnWindows } from '../../base/testing/platform.test-helper.ts';
 import { NodeDisk } from '../../io/node/disk.ts';
 import { recover } from '../../storage/storage.test-helper.ts';
 import { newDirectory, TestRun } from '../../test-kit/running-server.test-helper.ts';
 import { runWithStdio } from '../stdio.test-helper.ts';
+
+/** A server that still runs would replace its temporary directory, so these are removed last. */
+const savedDirectories: string[] = [];
+afterAll(() => {
+  for (const path of savedDirectories) rmSync(path, { recursive: true, force: true });
+});
 
 beforeEach((context) => skipOnWindows(context, 'the removal and renaming of open files'));
 
@@ -94,7 +100,7 @@ it.for(['data', 'data/below'])(
     asRoot(/"(install -d [^"]+)"/.exec(await status())?.[1] ?? expect.fail());
     await expect.poll(status).toContain('is saved in');
     const file = /is saved in (.+\.qsnap)/.exec(await status())?.[1] ?? expect.fail();
-    onTestFinished(() => rmSync(resolve(file, '../..'), { recursive: true }));
+    savedDirectories.push(resolve(file, '../..'));
   },
 );
 
@@ -142,7 +148,7 @@ it('the printed command works if dataDir is deleted but still mounted', async ({
 
   await expect.poll(status).toMatch(/is saved in.*out of the container/s);
   const [, zxid, file] = /zxid (\w+) is saved in (.+\.qsnap)/.exec(await status()) ?? expect.fail();
-  onTestFinished(() => rmSync(resolve(file, '../..'), { recursive: true }));
+  savedDirectories.push(resolve(file, '../..'));
   const into = ['--into', `${run.directory}/restored`];
   const restored = await runWithStdio(['restore', file, ...into, '--json']);
   expect(JSON.parse(restored.out)).toMatchObject({ zxid });

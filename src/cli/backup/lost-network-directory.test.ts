@@ -10,7 +10,7 @@ import {
 } from 'node:fs';
 import { syncBuiltinESMExports } from 'node:module';
 import { dirname } from 'node:path';
-import { beforeEach, expect, it, onTestFinished, vi } from 'vitest';
+import { afterAll, beforeEach, expect, it, onTestFinished, vi } from 'vitest';
 import { skipOnWindows } from '../../base/testing/platform.test-helper.ts';
 import { fs } from '../../io/node/files/file-calls.ts';
 import { TestRun } from '../../test-kit/running-server.test-helper.ts';
@@ -18,6 +18,12 @@ import { TestRun } from '../../test-kit/running-server.test-helper.ts';
 const NFS_TYPE = 0x6969n;
 const STALE = Object.assign(new Error('ESTALE: stale file handle'), { code: 'ESTALE' });
 type Target = string | number;
+
+/** A server that still runs would replace its temporary directory, so these are removed last. */
+const savedDirectories: string[] = [];
+afterAll(() => {
+  for (const path of savedDirectories) rmSync(path, { recursive: true, force: true });
+});
 
 beforeEach((context) => skipOnWindows(context, 'the removal and renaming of open files'));
 
@@ -68,8 +74,7 @@ async function loseDuringWrite(
   const expectSaved = async () => {
     await expect.poll(status).toContain('is saved in');
     const file = /is saved in (.+\.qsnap)/.exec(await status())?.[1] ?? expect.fail();
-    if (!file.startsWith(data))
-      onTestFinished(() => rmSync(dirname(dirname(file)), { recursive: true }));
+    if (!file.startsWith(data)) savedDirectories.push(dirname(dirname(file)));
     expect(readFileSync(file).includes('precious')).toBe(true);
     expect(answered).not.toHaveBeenCalledWith(0);
   };
