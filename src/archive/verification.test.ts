@@ -25,6 +25,7 @@ import { SimDisk } from '../io/memory/disk.ts';
 import { NodeCiphers } from '../io/node/crypto/ciphers.ts';
 import { joined } from '../storage/storage.test-helper.ts';
 import { Archive } from './archive.ts';
+import { ArchivedLog, BrokenChainError } from './archived-log.ts';
 import { DirectoryStore } from './directory-store.ts';
 import { encodeLog, type LogObjectContent, NO_DIGEST } from './log-object.ts';
 import { indexObject, type ObjectFields, partKeys, pointOf } from './names.ts';
@@ -33,7 +34,7 @@ import { verifyHistory } from './verify.ts';
 
 const CLUSTER = hexOf(CLUSTER_ID);
 const NOW_MS = 10_000;
-const PART_BYTES = 512;
+const PART_BYTES = 384;
 const PLAIN = new Uint8Array(0);
 const SECRET = new Uint8Array(32).fill(7);
 const io = { ...IO, ciphers: new NodeCiphers() };
@@ -129,6 +130,13 @@ describe('an intact archive', () => {
     expect(await expectVerified(archive, '0-9')).toBe(1);
   });
 
+  it("takes a snapshot's slot from its header", async () => {
+    const moved = snapshot(6, (step) => snapshotFile({ ...step, slices: original(5).slices }));
+    const archive = await archiveOf(moved);
+    const source = archive.source(archive.choose());
+    expect((await source.log.load(source.log.bases)).state.slot).toBe(6);
+  });
+
   it('may have a gap that a server has recorded', async () => {
     const { key } = named(original(6), { kind: 'gap', from: pointOf(original(3)) });
     const archive = await archiveOf([
@@ -137,6 +145,7 @@ describe('an intact archive', () => {
       ...snapshot(6),
       log(7, 9),
     ]);
+    expect(await archive.objects.get(key)).toHaveLength(0);
     await expectVerified(archive, '0-3 6-9');
     expect(await restored(archive)).toBe('zxid 9');
     expect(await restored(archive, { zxid: 5 })).toMatch(/^refused: .*4 to 6 were never archived/);
@@ -188,6 +197,30 @@ describe('a log object', () => {
     await expectVerified(await archiveOf([log(1, 3), { key, content }]), '0-3', CHAIN);
   });
 
+  it('is not read after the last one that the caller wants', async () => {
+    const archive = await archiveOf([log(1, 3), log(4, 6), { ...log(7, 9), content: PLAIN }]);
+    const history = archive.choose();
+    const archived = new ArchivedLog(archive.objects, history, history.ranges, () => {});
+    archived.isLast = ({ to }) => to.slot === 6;
+    const slots: number[] = [];
+    for await (const entries of archived.entries(original(3)))
+      slots.push(...entries.map(({ slot }) => slot));
+    expect(slots).toEqual([4, 5, 6]);
+    await expect(archived.entries(clone(3)).next()).rejects.toBeInstanceOf(BrokenChainError);
+  });
+
+  it('that is corrupt leaves the last point that a name gives', async () => {
+    // A server with a backlog does not know the zxid.
+    const { key } = named(original(6), { kind: 'log', from: pointOf(original(3)), zxid: 0 });
+    const uploads = [
+      log(1, 3),
+      ...snapshot(3),
+      { ...log(4, 6), key },
+      { ...log(7, 9), content: PLAIN },
+    ];
+    expect(await restored(await archiveOf(uploads))).toMatch(new RegExp(CHAIN));
+  });
+
   it('that the listing lacks', async () => {
     const archive = await archiveOf([log(1, 3), log(7, 9)]);
     await expectVerified(archive, '0-3', 'slots 4 to 6 is missing.*--until 0x3$');
@@ -201,8 +234,8 @@ describe('a log object', () => {
   });
 });
 
-it.each(['.log', '.part'])(
-  'a store that fails to read a %s file has no corrupt object',
+it.each(['.log', '-0.part', '-1.part'])(
+  'a store that fails to read *%s has no corrupt object',
   async (end) => {
     const archive = await archiveOf([...WHOLE_LOG, ...snapshot(5)]);
     const { store } = archive.objects;
@@ -233,6 +266,11 @@ describe('the substitute for a corrupt log object', () => {
     await expectVerified(archive, '0-9', 'its entries were read from another object');
     await archive.objects.store.remove(log(4, 6).key);
     await expectVerified(archive, '0-9');
+  });
+
+  it('does not stand in for a later object', async () => {
+    const archive = await mergedInto(log(1, 6), corrupt(log(7, 9)));
+    await expectVerified(archive, '0-6', 'use --until 0x6', 'read from another object');
   });
 
   it('must have all its entries, with the same hash', async () => {

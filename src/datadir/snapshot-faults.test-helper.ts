@@ -52,7 +52,11 @@ export const FILE_FAULTS: readonly SnapshotFault[] = [
   ['chunk header CRC', withBit(SNAPSHOT_HEADER_BYTES), 'a chunk header is corrupt'],
   ['chunk magic', inChunkHeader(4), 'a chunk header is corrupt'],
   ['longest chunk', inChunkHeader(8), 'a chunk header is corrupt'],
-  ['chunk length', inChunkHeader(9), 'the last chunk is truncated'],
+  [
+    'chunk length',
+    (step) => inChunkHeader(11)({ ...step, slices: [new Uint8Array(32)] }),
+    'the last chunk is truncated',
+  ],
   ['chunk CRC', (step) => withOtherValue(snapshotFile(step)), 'chunk checksum mismatch'],
   ['CRC of all chunks', inFooter(24), 'the footer does not match the chunks'],
 ];

@@ -2,18 +2,22 @@
 import { describe, expect, it } from 'vitest';
 import { viewOf } from '../base/bytes.ts';
 import { checkStorage } from '../storage/checking/check.ts';
-import { StorageError } from '../storage/errors.ts';
-import { hex16, pathsOf } from '../storage/files.ts';
-import { encodeHeader, headerOffset, RECORD_HEADER_BYTES } from '../storage/log/record.ts';
+import { pathsOf } from '../storage/files.ts';
+import { RECORD_HEADER_BYTES } from '../storage/log/record.ts';
 import { encodeSegmentHeader, SEGMENT_HEADER_BYTES } from '../storage/log/segment-file.ts';
-import { snapshotName } from '../storage/snapshots/snapshot-file.ts';
-import { checksums, DATA_DIR, recover } from '../storage/storage.test-helper.ts';
-import {
-  EMPTY_CONTENT,
-  encodeSuperblock,
-  type Superblock,
-} from '../storage/superblock/superblock.ts';
+import { FOOTER_BYTES, snapshotName } from '../storage/snapshots/snapshot-file.ts';
+import { checksums, DATA_DIR } from '../storage/storage.test-helper.ts';
+import type { Superblock } from '../storage/superblock/superblock.ts';
 import type { LogPosition } from './log/record.ts';
+import {
+  bit,
+  CHECK_OPTIONS,
+  type Edit,
+  PATHS,
+  SampleDirectory,
+  SUPERBLOCKS,
+  segmentPath,
+} from './sample-directory.test-helper.ts';
 import {
   CLUSTER_ID,
   clone,
@@ -21,7 +25,6 @@ import {
   flipped,
   original,
   restoreOutcome,
-  type Step,
   snapshotFile,
   stepsOf,
   withValidCrc,
@@ -34,98 +37,10 @@ import {
   STATE_FAULTS,
 } from './snapshot-faults.test-helper.ts';
 
-const PATHS = pathsOf(DATA_DIR);
-const CHECK_OPTIONS = { checksums, dataDir: DATA_DIR };
-const SEGMENT_BYTES = 2_048;
 const SUPERBLOCK_HEADER_BYTES = 128;
-const SUPERBLOCKS = [0, 1, 2].map((copy) => `${PATHS.own}/superblock.${copy}`);
 
-type Edit = (bytes: Uint8Array) => Uint8Array;
 type Fault = (directory: SampleDirectory) => SampleDirectory;
 
-const segmentPath = (sequence: number): string => `${PATHS.log}/${hex16(sequence)}.qlog`;
-
-/** Begins with slots 1 to 9 in the segments 0 to 2, the empty segment 3, and no snapshot. */
-class SampleDirectory {
-  readonly files = new Map<string, Uint8Array>();
-  readonly records: { path: string; offset: number; end: number }[] = [];
-
-  constructor() {
-    for (const i of [0, 1, 2]) this.segment(i, stepsOf(original, 3 * i + 1, 3 * i + 3));
-    this.segment(3, []).superblock({});
-  }
-
-  superblock(fields: Partial<Superblock>, paths = SUPERBLOCKS): this {
-    const identity = { clusterId: CLUSTER_ID, replicaId: new Uint8Array(16).fill(1) };
-    const block = { ...EMPTY_CONTENT, ...identity, sequence: 1, ...fields };
-    for (const path of paths) this.files.set(path, encodeSuperblock(checksums, block));
-    return this;
-  }
-
-  segment(sequence: number, steps: readonly Step[]): this {
-    const path = segmentPath(sequence);
-    const bytes = new Uint8Array(SEGMENT_BYTES);
-    bytes.set(encodeSegmentHeader(checksums, sequence, CLUSTER_ID));
-    let end = SEGMENT_HEADER_BYTES;
-    for (const step of steps) {
-      const offset = headerOffset(end);
-      const place = { ...step, clusterId: CLUSTER_ID, offset, writeOffset: offset, decidedSlot: 0 };
-      encodeHeader(checksums, viewOf(bytes), bytes, offset, step, place);
-      bytes.set(step.body, offset + RECORD_HEADER_BYTES);
-      end = offset + RECORD_HEADER_BYTES + step.body.length;
-      this.records[step.slot] = { path, offset, end };
-    }
-    this.files.set(path, bytes);
-    return this;
-  }
-
-  snapshot(step: Step, build = snapshotFile): this {
-    this.files.set(`${PATHS.snapshots}/${snapshotName(step.slot)}`, build(step));
-    return this;
-  }
-
-  without(...segments: number[]): this {
-    for (const sequence of segments) this.files.delete(segmentPath(sequence));
-    return this;
-  }
-
-  edit(path: string, edit: Edit): this {
-    this.files.set(path, edit(this.files.get(path) as Uint8Array));
-    return this;
-  }
-
-  record(slot: number, edit: Edit): this {
-    const { path, offset, end } = this.records[slot] as (typeof this.records)[0];
-    const bytes = this.files.get(path) as Uint8Array;
-    bytes.set(edit(bytes.slice(offset, end)), offset);
-    return this;
-  }
-
-  /** The problems. One must be fatal exactly if a server refuses the same files. */
-  async check(): Promise<string[]> {
-    const disk = await diskWith(this.files);
-    const { problems } = await checkStorage(disk, CHECK_OPTIONS);
-    const refusal = await recover(disk).then(
-      ({ storage }) => storage.close(),
-      (error: unknown) => (error instanceof StorageError ? error.message : Promise.reject(error)),
-    );
-    const lines = problems.map(
-      ({ isFatal, what, advice }) => `${isFatal ? 'fatal' : 'note'}: ${what}. ${advice}`,
-    );
-    const isFatal = problems.some((problem) => problem.isFatal);
-    expect(isFatal, `check: ${lines}; server: ${refusal}`).toBe(refusal !== undefined);
-    return lines;
-  }
-
-  async restore(until?: LogPosition): Promise<string> {
-    return restoreOutcome(await diskWith(this.files), { dataDir: DATA_DIR, until });
-  }
-}
-
-const bit =
-  (at: number): Edit =>
-  (bytes) =>
-    flipped(bytes, at);
 const behindCrc =
   (headerBytes: number) =>
   (at: number): Edit =>
@@ -166,6 +81,27 @@ describe('a superblock', () => {
     expect(await directory.restore()).toMatch(/^refused: .*no superblock can be read/);
   });
 
+  it('of format 1 is read, and none of format 0', async () => {
+    const directory = new SampleDirectory();
+    for (const path of SUPERBLOCKS)
+      directory.edit(path, (bytes) => withValidCrc(bytes.slice(0, 64).with(11, 1), 0, 64));
+    expect(await directory.check()).toEqual([]);
+    const zero: Edit = (bytes) => withValidCrc(bytes.with(11, 0), 0, SUPERBLOCK_HEADER_BYTES);
+    expect(await new SampleDirectory().edit(SUPERBLOCKS[0] as string, zero).check()).toEqual(
+      matching('note: .*unsupported format 0'),
+    );
+  });
+
+  it('is looked for in dataLogDir only if dataDir has none', async () => {
+    const { files } = new SampleDirectory();
+    const swapped = { checksums, dataDir: '/log', dataLogDir: DATA_DIR };
+    const advice = async (): Promise<string[]> =>
+      (await checkStorage(await diskWith(files), swapped)).problems.map((one) => one.advice);
+    expect(await advice()).toEqual(matching('dataDir and dataLogDir seem to be swapped'));
+    files.set('/log/quoll/superblock.0', new Uint8Array(1));
+    expect((await advice()).at(-1)).toMatch('Do not put back older superblock files');
+  });
+
   it.each(['clusterId', 'replicaId'])('%s of one copy', async (field) => {
     const directory = new SampleDirectory();
     directory.superblock({ [field]: new Uint8Array(16) }, SUPERBLOCKS.slice(2));
@@ -180,7 +116,7 @@ describe('a segment header', () => {
     ['magic', inSegmentHeader(4), 'the segment header is corrupt'],
     ['format', inSegmentHeader(11), 'the file was written by a later version'],
     ['sequence number', inSegmentHeader(19), 'the file was renamed'],
-    ['cluster id', inSegmentHeader(35), 'the file belongs to another cluster'],
+    ['cluster id', inSegmentHeader(35), 'the file belongs to another cluster. Do not delete it'],
     ['size', (bytes) => bytes.subarray(0, 511), 'the file is too short'],
   ])('%s', async (_, edit, finding) => {
     const directory = new SampleDirectory().edit(segmentPath(2), edit);
@@ -226,6 +162,18 @@ describe('the files together', () => {
           .record(7, torn),
       ['fatal: torn write', 'note: torn write'],
       /^zxid 5$/,
+    ],
+    [
+      'a segment for tagged batches',
+      (d) => d.edit(segmentPath(3), () => encodeSegmentHeader(checksums, 3, CLUSTER_ID, true)),
+      [],
+      WHOLE,
+    ],
+    [
+      'stray bytes before a used segment',
+      (d) => d.edit(segmentPath(1), bit(-1)),
+      ['fatal: torn write'],
+      WHOLE,
     ],
     ['an intact log', (d) => d, [], WHOLE],
     ['intact snapshots', (d) => d.snapshot(original(2)).snapshot(original(5)), [], WHOLE],
@@ -339,6 +287,20 @@ describe('the files together', () => {
     expect(await directory.check()).toEqual(matching(...problems));
     expect(await directory.restore()).toMatch(outcome);
   });
+});
+
+it.each([DATA_DIR, '/log'])('with a dataLogDir, the log is found in %s', async (place) => {
+  const files = [...new SampleDirectory().files];
+  const disk = await diskWith(
+    files.map(([path, bytes]) => [path.replace(PATHS.log, pathsOf(place).log), bytes]),
+  );
+  const options = { ...CHECK_OPTIONS, dataLogDir: '/log' };
+  expect(await checkStorage(disk, options)).toMatchObject({
+    problems: [],
+    entries: 9,
+    bytes: 8_192,
+  });
+  expect(await restoreOutcome(disk, options)).toBe('zxid 9');
 });
 
 describe('corruption that a snapshot covers', () => {
@@ -496,12 +458,27 @@ describe('a backup', () => {
   const restored = async (bytes: Uint8Array): Promise<string> =>
     restoreOutcome(await diskWith([[file, bytes]]), { file });
 
+  it('may have an empty slice', async () => {
+    const slices = [...original(5).slices, new Uint8Array(0)];
+    expect(await restored(snapshotFile({ ...original(5), slices }))).toBe('zxid 5');
+  });
+
   it('of any cluster is restored', async () => {
     expect(await restored(ofOtherCluster(original(5)))).toBe('zxid 5');
   });
 
   it.each([...FILE_FAULTS, ...STATE_FAULTS, CHANGED_VALUE])('%s', async (_, build, finding) => {
     expect(await restored(build(original(5)))).toMatch(new RegExp(`^refused: ${file}.*${finding}`));
+  });
+
+  it.each([-28, -8])('names the offset of a footer that is wrong at %i', async (at) => {
+    const bytes = flipped(snapshotFile(original(5)), at);
+    const outcome = await restored(withValidCrc(bytes, -FOOTER_BYTES, FOOTER_BYTES));
+    expect(outcome).toMatch(
+      new RegExp(
+        `^refused: ${file}, byte ${bytes.length - FOOTER_BYTES}: .*a complete, uncompressed file`,
+      ),
+    );
   });
 
   it('format', async () => {

@@ -1,5 +1,6 @@
 import { expect, it } from 'vitest';
 import { viewOf } from '../../base/bytes.ts';
+import { LOG_BODY_BYTES_MAX } from '../../base/limits.ts';
 import { checksums } from '../storage.test-helper.ts';
 import {
   encodeHeader,
@@ -35,3 +36,39 @@ it.each([
     expect(recordHash(checksums, record, 0, header)).toEqual(hash);
   },
 );
+
+/** The header of slot 9, with other 32-bit values at some offsets and a valid CRC. */
+function decodedWith(words: Record<number, number>): RecordHeader | null {
+  const bytes = new Uint8Array(RECORD_HEADER_BYTES);
+  const view = viewOf(bytes);
+  const hash = new Uint8Array(32);
+  const entry = {
+    slot: 9,
+    round: 4,
+    kind: 1,
+    replica: 2,
+    body: new Uint8Array(1_000),
+    crc: 0,
+    hash,
+  };
+  const place = { clusterId: new Uint8Array(16), offset: 0, writeOffset: 0, decidedSlot: 6 };
+  encodeHeader(checksums, view, bytes, 0, entry, { ...place, previousHash: hash });
+  for (const [at, word] of Object.entries(words)) view.setUint32(Number(at), word);
+  view.setUint32(0, checksums.crc32(bytes, 4, RECORD_HEADER_BYTES, 0));
+  const header = new RecordHeader();
+  return header.decode(checksums, view, bytes, 0) ? header : null;
+}
+
+it('decodes the fields of a header', () => {
+  expect(decodedWith({})).toMatchObject({ kind: 1, replica: 2, zeroSectors: 2, decidedSlot: 6 });
+});
+
+it('accepts the longest body, and no longer one', () => {
+  expect(decodedWith({ 12: LOG_BODY_BYTES_MAX })?.bodyLength).toBe(LOG_BODY_BYTES_MAX);
+  expect(decodedWith({ 12: LOG_BODY_BYTES_MAX + 1 })).toBeNull();
+});
+
+it('accepts a header without a decided slot, unless its own slot is 0', () => {
+  expect(decodedWith({ 28: 0xffffffff })?.decidedSlot).toBe(0);
+  expect(decodedWith({ 28: 0xffffffff, 84: 0 })).toBeNull();
+});
