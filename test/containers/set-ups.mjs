@@ -6,6 +6,8 @@ import {
   lstatSync,
   mkdirSync,
   readdirSync,
+  renameSync,
+  rmSync,
   symlinkSync,
   writeFileSync,
 } from 'node:fs';
@@ -247,6 +249,35 @@ test('after lost logs, the advice starts three servers with every write', async 
     return recover(id);
   });
   for (const { address } of services) await writer.assertOn(address);
+});
+
+test('after a deleted host directory, the advice brings back every write', async (t) => {
+  const service = new Service({ volumes: { '/data': 'bind', '/datalog': 'bind' } });
+  const [data, log] = [await service.sourceOf('/data'), await service.sourceOf('/datalog')];
+  const logged = (pattern) =>
+    until(`it logs ${pattern}`, async () => pattern.exec(await service.log()));
+  await chownVolumes(service);
+  await service.up();
+  const writer = await Writer.start(service.address);
+  t.after(() => writer.stop());
+  await writer.progress();
+  rmSync(data, { recursive: true, maxRetries: 5 });
+  await service.exec('sh', '-c', (await logged(/install -d [^\\]+/))[0]);
+  const { file, advice } = JSON.parse((await logged(/^.*saved the data in memory.*$/m))[0]);
+  const copy = `${scratch()}/copy`;
+  const values = { docker: 'podman', CONTAINER: service.name, SAVED: file, COPY: copy };
+  const [, copyOut] = /"(docker exec [^"]+)"/.exec(advice) ?? assert.fail(advice);
+  const script = copyOut.replace(/docker|CONTAINER|SAVED|COPY/g, (word) => values[word]);
+  await outputOf('sh', ['-c', `umask 022; ${script}`], { env: environment() });
+  mkdirSync(data);
+  chownSync(data, 1000, 0);
+  await service.down();
+  await writer.stop();
+  renameSync(`${log}/quoll`, `${scratch()}/old-log`);
+  service.volumes['/copy'] = copy;
+  await service.run(...advised(advice.replace('restore FILE', 'restore /copy'), 'restore'));
+  await service.up();
+  await writer.assertOn(service.address);
 });
 
 test('a take-over of mounted version-2 directories waits for volumes on their parents', async () => {

@@ -2,9 +2,13 @@
 
 export const STOP_NOTHING =
   'Do not stop or restart any server: its memory may hold the only copy of the data.';
-/** For a file in /var/tmp, which may not outlast the container's process. */
-export const COPY_OUT =
-  'First copy the saved file out of the container, and create the deleted directory on the host again, with its former owner.';
+/**
+ * For a file in /var/tmp, which may not outlast the container's process. `docker cp` would keep its
+ * private mode under another owner, so the container's user could not restore that copy.
+ */
+export const COPY_OUT: string =
+  'First copy the saved file out of the container, with "docker exec CONTAINER cat SAVED > COPY", and create the deleted directory on the host again, with its former owner. ' +
+  'Run a later restore in a new container that has the same volumes and user, and can read the copy.';
 /** The same if dataDir cannot be reached. */
 export const COPY_AWAY =
   "First copy the saved file out of its temporary directory. Before the next start, let the server's user enter all parents of dataDir, and remount a stale volume.";
