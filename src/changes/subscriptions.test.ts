@@ -272,6 +272,25 @@ describe('ACLs', () => {
     );
   });
 
+  it('a setACL neither reveals a hidden znode nor hides a deleted one', () => {
+    const { zk, now, subscribe } = setUp();
+    const start = now();
+    zk.create('/hidden', '', 0, THEIRS);
+    zk.create('/a', 'one');
+    zk.delete('/a');
+    zk.setACL('/hidden', THEIRS);
+    expect(subscribe('/', start).lines).toEqual(['created /a one', 'deleted /a']);
+  });
+
+  it('only a bounded number of them stay decoded', () => {
+    const { zk, now, subscribe, hub } = setUp();
+    const start = now();
+    for (let i = 0; i < 50; i++)
+      zk.create(`/${i}`, '', 0, [{ perms: 1, scheme: 'digest', id: `u${i}:x` }]);
+    expect(subscribe('/', start).lines).toEqual([]);
+    expect(hub.aclFilter).toHaveProperty('decoded.length', 32);
+  });
+
   it('a live subscriber gets no page for a hidden change', () => {
     const { zk, now, subscribe, clock } = setUp();
     const tap = subscribe('/', now());

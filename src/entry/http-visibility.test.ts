@@ -2,7 +2,8 @@
 
 import { rmSync } from 'node:fs';
 import { setTimeout } from 'node:timers/promises';
-import { assert, expect, it, onTestFinished } from 'vitest';
+import { assert, expect, it, onTestFinished, vi } from 'vitest';
+import { AuthorizedTreeView } from '../admin/http/tree-view.ts';
 import { escapePath } from '../base/testing/platform.test-helper.ts';
 import { load } from '../config/load.test-helper.ts';
 import { silentLogger } from '../io/logger.ts';
@@ -54,6 +55,8 @@ it("hides another tenant's paths and sessions", async () => {
   }
   for (const id of [session, '0x1'])
     expect((await get('bob', `session?id=${id}`)).status).toBe(404);
+  const page = (await get('bob', 'children?path=/teams&order=name')).json;
+  expect(page).toMatchObject({ matches: 1, total: 1 });
   expect((await get('ops', 'session?id=0x1')).status).toBe(404);
   expect((await get(null, '/commands/connections')).status).toBe(403);
   await root.setPolicy({ tenants: [], paths: {} });
@@ -107,11 +110,14 @@ it('shows a contender of a lock only as far as it may be read', async () => {
   expect(text).toContain('public');
   expect(text).not.toContain('covert');
   expect((await get('super', 'locks')).text).toContain('"label":"covert"');
+  const [semaphore] = (await get('super', 'locks')).json.items;
+  expect(semaphore).toMatchObject({ path: '/teams/own/leases', waiterCount: 1 });
 });
 
 it('names only unreadable znodes as such', async () => {
   const { get, root } = await withTenants();
   await root.write({ opcode: Op.setACL, path: '/teams/own', acl: UNREADABLE });
+  await root.write({ opcode: Op.create, path: '/teams/own/covert', acl: UNREADABLE });
   expect((await get('bob', 'largest')).json.unreadable.paths).toEqual(['/teams/own']);
 });
 
@@ -128,6 +134,23 @@ it('obeys entries of the policy for single contenders of a lock', async () => {
   expect((await get(null, 'locks')).json.items).toMatchObject([
     { path: '/teams/own', waiterCount: 0 },
   ]);
+});
+
+it('omits a lock whose ancestor becomes unreadable during the request', async () => {
+  const { get, root } = await withTenants();
+  const { pause } = AuthorizedTreeView.prototype;
+  const spies = [
+    // Without the pauses that depend on time, the first one follows the search for contenders.
+    vi.spyOn(AuthorizedTreeView.prototype, 'shouldPause').mockReturnValue(false),
+    vi.spyOn(AuthorizedTreeView.prototype, 'pause').mockImplementation(async function (
+      this: AuthorizedTreeView,
+    ) {
+      await root.write({ opcode: Op.setACL, path: '/teams', acl: UNREADABLE });
+      await pause.call(this);
+    }),
+  ];
+  for (const spy of spies) onTestFinished(() => spy.mockRestore());
+  expect((await get('ann', 'locks')).json.items).toEqual([]);
 });
 
 it('checks Host and Origin on the routes that open no session', async () => {

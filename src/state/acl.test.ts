@@ -5,7 +5,7 @@ import { Perm } from '../protocol/constants.ts';
 import { Acl, AclTable, decodeStoredAcl } from './acl.ts';
 import { type AclClaim, expandAcl, permits, visibleEntries } from './acl-rules.ts';
 import { CommandFlag } from './command.ts';
-import { Identities } from './identities.ts';
+import { ANY_SASL_USER, Identities } from './identities.ts';
 import { Harness } from './testing/harness.ts';
 
 const ALICE = { scheme: 'digest', id: 'alice:hash' };
@@ -277,4 +277,22 @@ describe('the table of ACLs', () => {
       }).toThrow(DecodeError);
     }
   });
+});
+
+it.each([
+  ['sasl', 'sasl', 'CN=ann', true],
+  ['sasl', 'x509', 'CN=ann', false],
+  [ANY_SASL_USER, 'sasl', 'CN=ann', true],
+  [ANY_SASL_USER, 'sasl', 'CN=bob', false],
+  [ANY_SASL_USER, 'x509', 'CN=ann', false],
+])('the identity %s:CN=ann matches %s:%s: %s', (own, scheme, id, isMatch) => {
+  const acl = new Acl([{ perms: Perm.all, scheme, id }]);
+  const identities = new Identities([{ scheme: own, id: 'CN=ann' }]);
+  const flags = CommandFlag.saslEnabled | CommandFlag.x509Enabled;
+  expect(permits(acl, Perm.read, identities, flags)).toBe(isMatch);
+});
+
+it('refuses auth from an anonymous client, even beside a valid entry', () => {
+  const claims = ['world', 'auth'].map((scheme) => ({ perms: Perm.all, scheme, id: 'anyone' }));
+  expect(expandAcl(claims, Identities.none, 0)).toBeNull();
 });

@@ -1,6 +1,7 @@
 import { expect, it } from 'vitest';
 import { configOf } from '../../config/load.test-helper.ts';
 import type { Stream } from '../../io/network.ts';
+import { HttpCall } from './call.ts';
 import { checkHost, checkOrigin, principalOf } from './guards.ts';
 import type { HttpHost } from './host.ts';
 
@@ -31,7 +32,7 @@ it.each([
 });
 
 it.each([
-  [['clientPort=2181', 'clientPortAddress=0.0.0.0'], true],
+  [['clientPort=2181', 'clientPortAddress=0.0.0.0', 'admin.serverAddress=192.0.2.9'], true],
   [['clientPort=2181', 'clientPortAddress=192.0.2.9', 'admin.serverAddress=192.0.2.9'], true],
   [['clientPort=2181', 'clientPortAddress=192.0.2.9'], false],
   [[], false],
@@ -49,6 +50,8 @@ it('takes names only from a certificate that the client port would trust', () =>
   const lines = [...CONFINED, TLS_PORT, ...STORES, 'admin.forceHttps=true'];
   const names = { subject: 'CN=app', uris: ['spiffe://example.org/app'] };
   expect(call(lines, REMOTE, names)).toMatchObject(names);
+  const withoutTlsPort = lines.filter((line) => line !== TLS_PORT);
+  expect(call(withoutTlsPort, REMOTE, names).subject).toBeUndefined();
   lines.push('ssl.quorum.keyStore.location=qk', 'ssl.quorum.trustStore.location=qt');
   expect(() => call(lines, REMOTE, names)).toThrow('requires a certificate');
   lines.push('ssl.clientAuth=want');
@@ -90,6 +93,12 @@ it('accepts only requests of its own origin', () => {
   expect(check({ origin: 'https://zk.test', 'sec-fetch-site': 'same-origin' })).not.toThrow();
   expect(check({ origin: 'https://other.test' })).toThrow('Origin differs from Host');
   expect(check({ 'sec-fetch-site': 'same-site' })).toThrow(/not allowed$/);
+});
+
+it('denies a route that has no row in the access table', async () => {
+  const outgoing = { req: { socket: { stream: { remoteAddress: REMOTE } } } };
+  const request = new HttpCall({} as never, new Request('http://localhost/'), outgoing as never);
+  await expect(request.authorize('denied', () => {})).rejects.toMatchObject({ code: 'denied' });
 });
 
 function passes(check: () => unknown): boolean {

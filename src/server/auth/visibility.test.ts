@@ -4,6 +4,7 @@ import type { Writer } from '../../base/writer.ts';
 import {
   encodeSubscribe,
   NO_CHECK,
+  OP_ADJUST_SUBSCRIPTION,
   OP_SUBSCRIBE,
   Scope,
   SubscribeFlag,
@@ -13,6 +14,7 @@ import { CreateMode, Err, Op, Perm } from '../../protocol/constants.ts';
 import { EXACT_PATH, GuardAction } from '../../protocol/exact.ts';
 import { type PolicyDocument, RULES_PATH } from '../../protocol/policy.ts';
 import { encodeWrite, type Write } from '../../state/testing/commands.ts';
+import { Session } from '../keeper/keeper.test-helper.ts';
 import { A, auth, B, Shared } from '../policy/shared.test-helper.ts';
 import { pathBody, request } from '../server.test-helper.ts';
 
@@ -35,9 +37,9 @@ function clientOf(server: Shared, address: string, ...login: Uint8Array[]) {
     read: (opcode: number, path: string, watch = false) => call(opcode, pathBody(path, watch)),
     write: (opcode: number, path: string, fields: Partial<Write> = {}) =>
       call(opcode, (writer) => writer.raw(encodeWrite({ opcode, path, ...fields }))).err,
-    subscribe(path: string, flags: number) {
+    subscribe(path: string, flags: number, credit = 1e6) {
       const from = { zxid: 1, check: NO_CHECK };
-      const fields = { id: 1, path, scope: Scope.subtree, flags, from, credit: 1e6 };
+      const fields = { id: 1, path, scope: Scope.subtree, flags, from, credit };
       return call(OP_SUBSCRIBE, (writer) => encodeSubscribe(writer, fields));
     },
   };
@@ -109,7 +111,7 @@ it('shows a tenant no ancestor of a path on which it has no permission', () => {
   const { a, b } = start({
     '/': { access: {} },
     '/n/own': { access: { a: 'w' } },
-    '/zookeeper/quota': { access: {} },
+    '/zookeeper/config': { access: {} },
     '/n/vault': { access: { b: '' } },
   });
   expect([a, b].map((one) => one.read(Op.exists, '/').err)).toEqual([Err.ok, Err.noAuth]);
@@ -206,4 +208,44 @@ it('gives /keeper/config the ACL of /zookeeper/config', () => {
   root.write(Op.setACL, '/zookeeper/config', { acl: UNREADABLE });
   expect(a.read(Op.getData, '/keeper/config').err).toBe(Err.noAuth);
   expect(a.read(Op.getData, '/keeper/api_version').err).toBe(Err.ok);
+});
+
+it("reports the caller's own permissions with getExact", () => {
+  const session = new Session(start({ '/n': { access: { a: 'rwa' } } }).server, A);
+  session.create('/x', { perms: Perm.read | Perm.create });
+  const permsOf = (path: string) =>
+    session.call(Op.getExact, { path, withChildren: false }).body.details.perms;
+  expect(['/x', '/n'].map(permsOf)).toEqual([
+    Perm.read | Perm.create,
+    Perm.read | Perm.write | Perm.admin,
+  ]);
+});
+
+it('sends no new stat of a hidden znode during a listing', () => {
+  const { a, root } = start(SPLIT);
+  a.subscribe('/n', SubscribeFlag.listing, 1);
+  root.write(Op.create, '/n/vault/child');
+  const rest = a.call(OP_ADJUST_SUBSCRIPTION, (writer) => {
+    for (const field of [1, 1e6, 0]) writer.i32(field);
+  });
+  expect(namesIn(rest)).toEqual(['own', 'plain']);
+});
+
+it('leaves the system paths open to the default tenant, without events about a closed root', () => {
+  const { server, root } = start(CLOSED);
+  const other = clientOf(server, '192.0.2.1');
+  expect(other.write(Op.create, '/zookeeper/x')).toBe(Err.ok);
+  const watches = { relativeZxid: 0, dataWatches: [], existWatches: [], childWatches: ['/'] };
+  other.call(Op.setWatches, (out) => encodeRecord(out, 'SetWatches', watches));
+  expect(root.write(Op.create, '/keeper')).toBe(Err.ok);
+  expect(other.call(Op.whoAmI).text).not.toContain('/');
+});
+
+it('shows the ancestors of its quota only to a tenant that may read quotas', () => {
+  const { a, b, root } = start({ ...CLOSED, '/zookeeper/quota': { access: { a: 'r' } } });
+  root.write(Op.create, '/zookeeper/quota/n');
+  expect([a, b].map((one) => one.read(Op.exists, '/zookeeper/quota/n').err)).toEqual([
+    Err.ok,
+    Err.noAuth,
+  ]);
 });
