@@ -18,7 +18,7 @@ const NEUTRAL = {
 };
 
 /** Returns the new text, which calls `switches.mjs`, and the mutants, numbered from `firstId`. */
-export function instrument({ path, label, functions, dropsCalls }, text, firstId) {
+export function instrument({ path, label, functions, matching, dropsCalls }, text, firstId) {
   const mutants = [];
   const textOf = (node) => text.slice(node.start, node.end).replace(/\s+/g, ' ');
 
@@ -50,6 +50,7 @@ export function instrument({ path, label, functions, dropsCalls }, text, firstId
     code += text.slice(at, node.end);
     // Constants are computed once, before any mutant is switched on.
     if (scope === null || functions?.includes(scope) === false) return code;
+    if (matching?.test(textOf(node)) === false) return code;
     if (dropsCalls && isCallStatement(node)) {
       const id = add(scope, node, `${textOf(node.expression).slice(0, 80).trim()} → not called`);
       return `{ if ($replace(${id}, true, false)) ${code} }`;

@@ -109,7 +109,9 @@ function reportMissing(set, sources, mutants) {
     if (!mutants.some((mutant) => mutant.name === name))
       report(`gone, so remove it from ${set.harmless}: ${name}`);
   }
-  for (const { path, functions = [] } of sources) {
+  for (const { path, functions = [], matching } of sources) {
+    if (matching !== undefined && !mutants.some((mutant) => mutant.path === path))
+      report(`${path} has no mutant that matches, so correct the set ${set.name}`);
     for (const name of functions) {
       if (mutants.some((mutant) => mutant.path === path && mutant.scope === name)) continue;
       report(`${path} has no mutant in ${name}, so correct the set ${set.name}`);
