@@ -1,7 +1,12 @@
-#!/bin/bash
+#!/usr/bin/env -S -u LC_ALL quoll_locale=${LC_ALL} /bin/bash
 # Runs the image's quoll.cjs, whose path is the first argument.
-[[ $QUOLL_IMAGE != drop-in || $EUID != 0 || $2 != serve ]] || exec /opt/quoll/docker/entrypoint.sh --as-server "$0" "$@"
+
+# Bash warns of an LC_ALL that the image lacks, so only the next program gets that variable.
+# Debian's sh does not warn, but it drops the variables that have a dot in their names.
+run() { exec /usr/bin/env -u quoll_locale ${quoll_locale:+"LC_ALL=$quoll_locale"} "$@"; }
+
+[[ $QUOLL_IMAGE != drop-in || $EUID != 0 || $2 != serve ]] || run /opt/quoll/docker/entrypoint.sh --as-server "$0" "$@"
 
 # SIGUSR1 would open the debugger. The flag blocks that signal, which `quoll lock` must forward.
-[[ " $* " != *' lock '* ]] || exec node "$@"
-exec node --disable-sigusr1 "$@"
+[[ " $* " != *' lock '* ]] || run node "$@"
+run node --disable-sigusr1 "$@"

@@ -45,6 +45,12 @@ export async function wrappedStart() {
   assert.equal(await inImage('quoll serve', { QUOLL_IMAGE: 'default' }), 'serve as 0');
 }
 
+export async function launcherKeepsVariables() {
+  const script = `printf '#!/usr/bin/env -S printenv LC_ALL a.b quoll_locale\\n' >/opt/quoll/bin/node
+    env LC_ALL=missing a.b=dotted quoll ls 2>&1 | xargs; env -u LC_ALL quoll ls 2>&1 | wc -l`;
+  assert.equal(await inImage(script), 'missing dotted\n0');
+}
+
 export async function linkedOutput() {
   const out = '/logs/zookeeper-root-server-host.out';
   const env = { QUOLL_IMAGE: 'default', USER: 'root', HOSTNAME: 'host', ZOOPIDFILE: '/pid' };
