@@ -207,12 +207,13 @@ export class StoredLogReader implements ReplayLog {
     let previous: Anchor | null = null;
     const needed = this.segments.slice(firstNeeded(this.segments, base.slot));
     const lastUsed = needed.findLastIndex(({ segment }) => segment.firstSlot > 0);
+    const torn: string[] = [];
     for (const [index, { segment, bad }] of needed.entries()) {
       if (bad !== null) throw bad;
       if (segment.firstSlot === base.slot + 1) previous = base;
       const file = await this.place.disk.open(segment.path, 'read');
       try {
-        for await (const entries of this.scan(file, index > lastUsed ? null : previous)) {
+        for await (const entries of this.scan(file, index > lastUsed ? null : previous, torn)) {
           // A running server has started this segment since the listing.
           if (index > lastUsed) return;
           const valid = entries.filter(({ slot }) => slot < this.endSlot);
@@ -225,13 +226,24 @@ export class StoredLogReader implements ReplayLog {
         await file.close();
       }
     }
+    // One write is in flight at a time, so a crash cannot tear two segments.
+    if (torn.length > 1)
+      this.warnings.push(
+        `${torn[0]} ends with a corrupt record, so the log may lack its last transactions`,
+      );
   }
 
-  private async *scan(file: DiskFile, previous: Anchor | null): AsyncGenerator<LogEntry[]> {
+  /** Adds the file's path to `torn` if its last record is incomplete. */
+  private async *scan(
+    file: DiskFile,
+    previous: Anchor | null,
+    torn: string[],
+  ): AsyncGenerator<LogEntry[]> {
     const options = { ...this.place, file, to: await file.size() };
     const scan = new SegmentScan({ ...options, from: SEGMENT_HEADER_BYTES, previous });
     for (let entries = await scan.next(); entries !== null; entries = await scan.next())
       yield entries;
+    if (scan.end?.kind === 'torn') torn.push(file.path);
     if (scan.end?.kind !== 'damage') return;
     // An append during the scan looks like corruption, until the record is read again.
     const retry = new SegmentScan({ ...options, from: scan.offset, previous: scan.tail });

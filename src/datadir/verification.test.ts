@@ -161,7 +161,7 @@ describe('the files together', () => {
           .record(6, torn)
           .record(7, torn),
       ['fatal: torn write', 'note: torn write'],
-      /^zxid 5$/,
+      /^zxid 5.*1.qlog ends with a corrupt record/,
     ],
     [
       'a segment for tagged batches',
