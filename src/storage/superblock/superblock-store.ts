@@ -134,7 +134,10 @@ export class SuperblockStore {
     return this.sequence + 1;
   }
 
-  /** Changes the given fields durably. Updates are serialized. */
+  /**
+   * Changes the given fields durably. Another update can overtake one that waits for a lost
+   * directory, so await an update before giving one of its fields another value.
+   */
   update(change: Partial<SuperblockContent>): Promise<void> {
     const write = (): Promise<void> => this.inTurn(() => this.write(change));
     return write().catch((error: unknown) => this.place.directories.retryIfMissing(error, write));
