@@ -70,15 +70,18 @@ export class StoredLogReader implements ReplayLog {
   private readonly segments: readonly FoundSegment[];
   /** An unfinished log rewrite has invalidated this slot and all later ones. */
   private readonly endSlot: number;
+  /** The slot of a snapshot whose installation is unfinished, or 0. */
+  private readonly installSlot: number;
 
   private constructor(
     place: LogPlace & StoredLogIo,
     segments: readonly FoundSegment[],
-    endSlot: number,
+    { adoption, installSlot }: Superblock,
   ) {
     this.place = place;
     this.segments = segments;
-    this.endSlot = endSlot;
+    this.endSlot = adoption?.fromSlot ?? Number.POSITIVE_INFINITY;
+    this.installSlot = installSlot;
   }
 
   get clusterId(): Uint8Array {
@@ -107,11 +110,7 @@ export class StoredLogReader implements ReplayLog {
         'Specify the dataLogDir',
       );
     }
-    const log = new StoredLogReader(
-      place,
-      segments,
-      newest.adoption?.fromSlot ?? Number.POSITIVE_INFINITY,
-    );
+    const log = new StoredLogReader(place, segments, newest);
     await log.warnOfLostEnd(newest);
     await log.findBases(paths.snapshots);
     return log;
@@ -204,6 +203,8 @@ export class StoredLogReader implements ReplayLog {
 
   /** The entries after `base`, in batches. The last ones of a member may be undecided. */
   async *entries(base: Anchor): AsyncGenerator<LogEntry[]> {
+    // That snapshot replaces the log, whose last entries may never have been decided.
+    if (this.installSlot > 0 && base.slot === this.installSlot) return;
     let previous: Anchor | null = null;
     const needed = this.segments.slice(firstNeeded(this.segments, base.slot));
     const lastUsed = needed.findLastIndex(({ segment }) => segment.firstSlot > 0);

@@ -379,6 +379,15 @@ describe('what the superblock records', () => {
     expect(await directory.restore()).toBe('zxid 9');
   });
 
+  it.each([6, 8, 9])('an installation at slot %i replaces undecided entries', async (slot) => {
+    const directory = new SampleDirectory().superblock({ installSlot: slot });
+    expect(await directory.restore()).toBe('zxid 9');
+    for (const i of [0, 1, 2]) directory.segment(i, stepsOf(clone, 3 * i + 1, 3 * i + 3));
+    directory.snapshot(original(slot));
+    expect(await directory.check()).toEqual(matching('note: installation of the snapshot'));
+    expect(await directory.restore()).toBe(`zxid ${slot}`);
+  });
+
   it('an empty log continues only the snapshot for which it was created', async () => {
     const created = { logStart: { segment: 3, slot: 5 } };
     const directory = emptyAfter(5).superblock(created).snapshot(original(2));
