@@ -46,7 +46,7 @@ export function estimateReplayMs(
   level: number,
 ): number {
   const { entry, operation, byte, hashedByte } = REPLAY_NS;
-  // An upper bound of what SHA-256 reads: it skips the body of a tagged entry.
+  // SHA-256 skips the body of a tagged entry. Only a slow disk leaves larger entries untagged.
   const hashed = level >= Level.taggedBatches ? Math.min(bytes, entries * TAGGED_BYTES_MIN) : bytes;
   return (
     (entries * entry + operations * operation + bytes * byte + hashed * hashedByte) / NS_PER_MS

@@ -10,6 +10,7 @@ import { CommandKind } from '../../state/command.ts';
 import { State } from '../../state/state.ts';
 import { type CommandInput, encodeCommand } from '../../state/testing/commands.ts';
 import { ReplicaStats } from '../stats.ts';
+import { GroupCommit } from './group-commit.ts';
 import { ProposalQueue } from './proposal-queue.ts';
 import { Proposer } from './proposer.ts';
 
@@ -36,6 +37,11 @@ class Bench {
       configuration: { id: 1, quorums: { voters: [] }, observers: [] },
     },
   };
+  readonly groupCommit = new GroupCommit({
+    clock: this.clock,
+    proposals: this.proposals,
+    onDue() {},
+  });
   readonly proposer: Proposer = new Proposer({
     serverId: 1,
     state: this.state,
@@ -45,6 +51,7 @@ class Bench {
     stats: new ReplicaStats(),
     identityOf: () => undefined,
     reconfigSyncMs: 0,
+    groupCommit: this.groupCommit,
   });
 
   get lastBody(): Uint8Array {
@@ -63,6 +70,20 @@ const WRITE: CommandInput = { kind: CommandKind.write, opcode: Op.create, high: 
 const RECONFIG: CommandInput = { ...WRITE, opcode: Op.reconfig, sequence: 2 };
 
 describe('a leader proposes', () => {
+  it.each([
+    [4_000, 1, 'batch'],
+    [10_000, 1, 'taggedBatch'],
+    [10_000, 1_000, 'batch'],
+    [70_000, 1_000, 'taggedBatch'],
+  ])('%i bytes after an append of %i ms as a %s', (bytes, appendMs, kind) => {
+    const bench = new Bench();
+    Object.defineProperty(bench.state, 'level', { value: 6 });
+    bench.groupCommit.noteAppend(appendMs, 0);
+    bench.arrive({ ...WRITE, body: new Uint8Array(bytes) });
+    bench.proposer.propose(true);
+    expect(bench.proposed.map((one) => one.kind)).toEqual([EntryKind[kind]]);
+  });
+
   it('its first entry before anything else, however busy the disk is', () => {
     const bench = new Bench();
     bench.arrive(WRITE);

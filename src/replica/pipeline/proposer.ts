@@ -28,6 +28,8 @@ const UNWRITTEN_BYTES_MAX = 4_194_304;
 const BACKLOG_BYTES_PER_MS = 16_384;
 /** With SHA instructions, hashing a shorter batch takes less time than setting up its GMAC. */
 export const TAGGED_BYTES_MIN = 8_192;
+/** Beside an append of this duration, hashing a whole batch takes no noticeable time. */
+const SLOW_APPEND_MS = 100;
 
 /** A batch whose buffer Paxos may still refer to. */
 interface Proposed {
@@ -106,7 +108,7 @@ export class Proposer {
 
   /** Returns the size of the batch, or 0 if there is none. */
   private proposeBatch(): number {
-    const { paxos, proposals, stats, state, taggedBytesMin = TAGGED_BYTES_MIN } = this.options;
+    const { paxos, proposals, stats, state, taggedBytesMin = this.taggedBytesMin } = this.options;
     const batch = proposals.take();
     if (batch === null) return 0;
     this.isOverdue = false;
@@ -115,6 +117,15 @@ export class Proposer {
     const slot = paxos.propose(isTagged ? EntryKind.taggedBatch : EntryKind.batch, batch.written());
     this.proposed.push({ slot, batch });
     return batch.at;
+  }
+
+  /**
+   * A server's first tagged batch costs it a second fsync, for the segment's format. Small writes
+   * that have collected behind a slow fsync must not cause that just when it takes longest.
+   */
+  private get taggedBytesMin(): number {
+    const isSlow = (this.options.groupCommit?.lastAppendMs ?? 0) >= SLOW_APPEND_MS;
+    return isSlow ? FULL_BATCH_BYTES : TAGGED_BYTES_MIN;
   }
 
   get hasFullBatch(): boolean {
