@@ -217,6 +217,8 @@ export class StoredLogReader implements ReplayLog {
         for await (const entries of this.scan(file, index > lastUsed ? null : previous, torn)) {
           // A running server has started this segment since the listing.
           if (index > lastUsed) return;
+          // The chain continues, so the earlier segments lack nothing.
+          torn.length = 0;
           const valid = entries.filter(({ slot }) => slot < this.endSlot);
           requireSameHistory(segment.path, valid, base);
           yield valid.filter(({ slot }) => slot > base.slot);

@@ -1,6 +1,7 @@
 /** Each layer of `quoll check` and `quoll restore` fails alone: all other checksums are valid. */
 import { describe, expect, it } from 'vitest';
 import { viewOf } from '../base/bytes.ts';
+import { NodeSecrets } from '../io/node/crypto/secrets.ts';
 import { checkStorage } from '../storage/checking/check.ts';
 import { pathsOf } from '../storage/files.ts';
 import { RECORD_HEADER_BYTES } from '../storage/log/record.ts';
@@ -8,6 +9,7 @@ import { encodeSegmentHeader, SEGMENT_HEADER_BYTES } from '../storage/log/segmen
 import { FOOTER_BYTES, snapshotName } from '../storage/snapshots/snapshot-file.ts';
 import { checksums, DATA_DIR } from '../storage/storage.test-helper.ts';
 import type { Superblock } from '../storage/superblock/superblock.ts';
+import { visitQuollLog } from './log/quoll-records.ts';
 import type { LogPosition } from './log/record.ts';
 import {
   bit,
@@ -36,6 +38,7 @@ import {
   ofOtherCluster,
   STATE_FAULTS,
 } from './snapshot-faults.test-helper.ts';
+import { StoredLogReader } from './stored-log.ts';
 
 const SUPERBLOCK_HEADER_BYTES = 128;
 
@@ -175,6 +178,12 @@ describe('the files together', () => {
       ['fatal: torn write'],
       WHOLE,
     ],
+    [
+      'stray bytes, and later a torn last write',
+      (d) => d.edit(segmentPath(1), bit(-1)).record(9, torn),
+      ['fatal: torn write', 'note: torn write'],
+      /^zxid 8$/,
+    ],
     ['an intact log', (d) => d, [], WHOLE],
     ['intact snapshots', (d) => d.snapshot(original(2)).snapshot(original(5)), [], WHOLE],
     ['a snapshot of the last slot', (d) => d.snapshot(original(9)), [], WHOLE],
@@ -287,6 +296,23 @@ describe('the files together', () => {
     expect(await directory.check()).toEqual(matching(...problems));
     expect(await directory.restore()).toMatch(outcome);
   });
+});
+
+it('a listing of the log warns of what its replay has found', async () => {
+  const { files } = new SampleDirectory()
+    .segment(2, [original(7)])
+    .record(6, torn)
+    .record(7, torn);
+  const io = { disk: await diskWith(files), checksums, secrets: new NodeSecrets() };
+  const warnings: string[] = [];
+  await visitQuollLog(await StoredLogReader.open(io, DATA_DIR), {
+    fromZxid: 0,
+    onProgress() {},
+    onRecord() {},
+    onWarning: (warning) => warnings.push(warning),
+    async drain() {},
+  });
+  expect(warnings).toEqual(matching('.*1.qlog ends with a corrupt record'));
 });
 
 it.each([DATA_DIR, '/log'])('with a dataLogDir, the log is found in %s', async (place) => {
