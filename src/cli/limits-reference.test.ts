@@ -89,7 +89,7 @@ const LINES = [
   `| SASL exchanges in progress | One per ${size(limits.MEMORY_BYTES_PER_SASL_EXCHANGE)} of [memory](#memory), at least ${count(limits.SASL_EXCHANGES_MIN)} | Connection closed | – |`,
   `| Identities per connection | ${count(defaultOf('quoll.maxIdentities'))}, and a fixed ${size(limits.IDENTITIES_BYTES_MAX)} in total | Authentication fails | \`quoll.maxIdentities\` |`,
   '',
-  'When a session closes, the server deletes all its ephemerals in one step, and answers no other request meanwhile. The pause grows with their number, to [about a second for 500,000](known-issues.md#pauses-with-many-clients).',
+  'When a session closes, the server deletes all its ephemerals in one step, and answers no other request meanwhile. The pause grows with their number, to [about 2 s for 500,000](known-issues.md#pauses-with-many-clients).',
   '',
   '## Requests and watches',
   '',
