@@ -7,7 +7,11 @@ type Phrases = Readonly<Record<string, readonly string[]>>;
 /** Clients' log messages that say more than the error that comes with them. */
 const CAUSES: Phrases = {
   'large-reply': ['Packet len is out of range', 'Unreasonable length'],
-  'authentication-failed': ['SASL configuration failed', 'SASL authentication with Zookeeper'],
+  'authentication-failed': [
+    'SASL configuration failed',
+    'SASL authentication with Zookeeper',
+    'Error in authenticating with a Zookeeper',
+  ],
   'session-expired': [
     'Unable to reconnect to ZooKeeper service',
     'Session expired event received',
@@ -15,6 +19,15 @@ const CAUSES: Phrases = {
     'State change: LOST',
     'Session has expired',
     'state:Expired',
+    'session has been expired by the server',
+  ],
+  'connection-loss': [
+    // The Go client calls the handshake of a session authentication, even without credentials.
+    'authentication failed: EOF',
+    'authentication failed: read tcp',
+    'authentication failed: write tcp',
+    // The C client logs a silent server with the code of OperationTimeout.
+    'exceeded timeout by',
   ],
 };
 
@@ -28,7 +41,12 @@ const SYMPTOMS: Phrases = {
     'Socket error occurred',
     'Unable to open socket',
     'Unable to resolve address',
+    'Unable to canonicalize address',
     'UnknownHostException',
+    'UnresolvedAddressException',
+    'No route to host',
+    'SSLHandshakeException',
+    'channel for sessionid',
     'Connection refused',
     'ECONNREFUSED',
     'Connection reset',
@@ -41,6 +59,7 @@ const SYMPTOMS: Phrases = {
     'retry gave up',
     'zk: connection closed',
     'could not connect to a server',
+    'recv loop terminated',
   ],
   'operation-timeout': ['Timeout error occurred for the packet'],
   'client-closed': [
@@ -51,6 +70,7 @@ const SYMPTOMS: Phrases = {
     'closing send thread',
   ],
   'client-connected': [
+    'Initiating client connection',
     'Socket connection established',
     'Session establishment complete',
     'Will not attempt to authenticate using SASL',
@@ -76,7 +96,7 @@ const DESCRIPTIONS: Phrases = {
 const RECONNECT_REMARK = /except it is a SessionExpiredException( or SessionTimeoutException)?/g;
 /** A znode's name may be that of an error. */
 const PATH = /(?: for )?(?<![\w.])\/[^\s:;,"']*/g;
-const NUMBER = /(?:^|\b(?:code|error|err|rc)\b[ :="]*)(-\d+)\b/i;
+const NUMBER = /(?:^|\b(?:code|retcode|error|err|rc)\b[ :="]*)(-\d+)\b/i;
 /** What separates a message from a logger's prefix, and from details. */
 const SEPARATOR = /[:;,=()[\]"\n]| -+ /;
 
