@@ -71,6 +71,14 @@ describe.each([true, false])('with keeperExtensions=%s', async (hasCheckStat) =>
     expect(await zk.getChildren('/ask')).toHaveLength(4);
   });
 
+  it('names --yes in the shell, which cannot ask', async () => {
+    await create('/shell/leaf');
+    const input = `find /shell ${DELETE}\nyes\n`;
+    const { err } = await runWithStdio(['shell', '--server', server.connectString], { input });
+    expect(err).toContain('pass --yes');
+    expect(await zk.getChildren('/shell')).toEqual(['leaf']);
+  });
+
   it('skips what changes after the scan, and deletes the rest of its batch', async () => {
     const changed = ['ephemeral', 'parent', 'private', 'recreated', 'used', 'written'];
     const multi = zk.multi().create('/race');
@@ -126,6 +134,8 @@ describe.each([true, false])('with keeperExtensions=%s', async (hasCheckStat) =>
     [`/quota ${DELETE}`, '/zookeeper', 'reserved'],
     [`/d ${DELETE} --ephemeral`, '', 'cannot be used with'],
     [`/d ${DELETE} --contains=`, '', 'needs a text'],
+    [`/d ${DELETE} --name job-* --name *-done`, '', 'takes --name only once'],
+    [`/d --older-than 90d ${DELETE}`, '', 'takes --older-than only once'],
     ['/d --older-than 90 --delete', '', 'must be a duration'],
     ['/d', '', 'need --delete'],
   ])('refuses find %s in the chroot "%s"', async (line, chroot, reason) => {

@@ -9,6 +9,7 @@ import { sessionsAction, withoutTrailingSlash } from '../znodes/run.ts';
 import { USUAL_EXIT_CODES } from './exit-codes-help.ts';
 
 const CENTURY_MS = 36_500 * 86_400_000;
+const CONDITIONS_WITH_VALUES = ['depth', 'name', 'contains', 'min-bytes', 'older-than'];
 const HELP = `
 Examples:
   quoll find /app --name '*lock-*' --ephemeral
@@ -36,14 +37,25 @@ export function registerFind(program: Command, context: CommandContext, depth: O
     .option('-y, --yes', 'do not ask for confirmation')
     .addOption(maxRequestOption())
     .addHelpText('after', HELP);
+  const given: string[] = [];
+  for (const name of CONDITIONS_WITH_VALUES) command.on(`option:${name}`, () => given.push(name));
   sessionsAction<FindDeleteArguments & { delete?: boolean }>(
     command,
     context,
     async (run, args) => {
-      if (args.delete) return findAndDelete(run, args);
+      if (args.delete) {
+        refuseRepeated(given);
+        return findAndDelete(run, args);
+      }
       if (args.dryRun || args.yes) throw new InvocationError('--dry-run and --yes need --delete');
       const path = withoutTrailingSlash(run.operands[0] ?? '/');
       await find({ ...run, zk: await run.sessions.client(), path }, args);
     },
   );
+}
+
+/** Only an option's last value counts, so znodes that fail an earlier one would be deleted too. */
+function refuseRepeated(names: readonly string[]): void {
+  const repeated = names.find((name, index) => names.indexOf(name) !== index);
+  if (repeated !== undefined) throw new InvocationError(`--delete takes --${repeated} only once`);
 }

@@ -109,10 +109,15 @@ export async function confirm(
 ): Promise<void> {
   terminal.err(`${question} Type "yes" to continue: `);
   const lines = createInterface({ input: stdin, terminal: false });
-  const { value: answer } = await lines[Symbol.asyncIterator]().next();
+  // The shell keeps its input for commands, so a read fails there.
+  const line = await lines[Symbol.asyncIterator]()
+    .next()
+    .catch(() => null);
   lines.close();
+  const answer = line?.value;
   if (answer === undefined) {
     terminal.err('\n');
+    if (line === null) throw new InvocationError('cannot read an answer here; pass --yes');
     throw new InvocationError('no answer on standard input; pass --yes, or use "kubectl exec -it"');
   }
   if (answer.trim().toLowerCase() !== 'yes')
