@@ -120,7 +120,7 @@ async function openLocked(
       const place = { disk, checksums, clusterId: superblock.clusterId };
       // An earlier start may have kept history, even if this one keeps none.
       const dropUndoHistory = async (directory: string): Promise<boolean> =>
-        purgesHistory(options) && removeOldSegments({ ...place, directory }, paths, options);
+        purgesUndoHistory(options) && removeOldSegments({ ...place, directory }, paths, options);
       await reserve.spend(() => moveLogIfNeeded(disk, paths, options.logger, dropUndoHistory));
     }
     const parts = { disk, plainDisk, reclaimer, options, paths, locks, reserve, report };
@@ -134,12 +134,12 @@ async function openLocked(
 }
 
 /** Neither an offline command nor a server that keeps all its files removes any to make room. */
-function purgesHistory({ history, snapRetainCount }: StorageOptions): boolean {
+function purgesUndoHistory({ history, snapRetainCount }: StorageOptions): boolean {
   return history !== undefined && snapRetainCount !== Number.POSITIVE_INFINITY;
 }
 
 function keepsUndoHistory(options: StorageOptions, volumes: readonly DiskSpace[]): boolean {
-  if (!purgesHistory(options)) return false;
+  if (!purgesUndoHistory(options)) return false;
   const bytesMax = options.history?.bytesMax ?? null;
   if (bytesMax !== null) return bytesMax > 0;
   // A tenth of a tmpfs can be far more than the memory limit of a container.

@@ -2,7 +2,7 @@ import type { Anchor } from '../../base/anchor.ts';
 import type { ChangeBuffer } from '../../changes/change-buffer.ts';
 import type { ServerConfig } from '../../config/server-config.ts';
 import { discardChangeFile, saveChangeFile } from '../../datadir/change-file.ts';
-import { historyBytesFor } from '../../storage/space/space-budget.ts';
+import { changeFileBytesFor } from '../../storage/space/space-budget.ts';
 import type { Storage } from '../../storage/storage.ts';
 import type { Platform } from '../io.ts';
 
@@ -34,7 +34,7 @@ export class ChangeFileBudget {
   async save(history: ChangeBuffer, applied: Anchor): Promise<void> {
     const { io, config, storage } = this.options;
     await this.discard();
-    const bytesMax = historyBytesFor(await storage.spareBytes().catch(() => 0));
+    const bytesMax = changeFileBytesFor(await storage.spareBytes().catch(() => 0));
     const place = { ...io, dataDir: config.dataDir, clusterId: storage.identity.clusterId };
     await saveChangeFile(place, history, applied, bytesMax);
   }

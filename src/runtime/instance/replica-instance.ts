@@ -79,7 +79,7 @@ export class ReplicaInstance {
   private readonly drain: ShutdownDrain;
   private readonly files: DeletedFileMonitor;
   private readonly progress: WriteProgressMonitor;
-  private readonly historyBudget: ChangeFileBudget;
+  private readonly changeFileBudget: ChangeFileBudget;
   private readonly shrinking: TreeShrinkScheduler;
   /** Each ends a timer, or the answers to one kind of question from peers. */
   private readonly stops: (() => void)[] = [];
@@ -109,7 +109,7 @@ export class ReplicaInstance {
       onMissing: () => this.files.startCheck(),
       onBacklog: () => this.snapshotIfDue(),
       whenStored: (slot) => this.replica.runAhead.whenStored(slot),
-      beforeWrite: () => this.historyBudget.discard().then(() => this.member?.beforeSnapshot()),
+      beforeWrite: () => this.changeFileBudget.discard().then(() => this.member?.beforeSnapshot()),
     });
     const peering = this.createPeering();
     const member = peering instanceof MemberPeering ? peering : null;
@@ -121,7 +121,7 @@ export class ReplicaInstance {
     this.replica = replica;
     this.drain = new ShutdownDrain(replica, io);
     this.reaper = new ContainerAndTtlReaper(replica, config.containers);
-    this.historyBudget = new ChangeFileBudget(options);
+    this.changeFileBudget = new ChangeFileBudget(options);
     this.shrinking = this.createShrinking();
     this.files = this.createFileWatch();
     this.progress = new WriteProgressMonitor(replica, config.timeouts);
@@ -245,7 +245,7 @@ export class ReplicaInstance {
     const { config, io, listener, role } = this.options;
     this.options.storage.watchSpace({
       onMeasured: () => {
-        if (!this.options.hasDiskSpace()) void this.historyBudget.discard();
+        if (!this.options.hasDiskSpace()) void this.changeFileBudget.discard();
         this.snapshotIfDue();
       },
       onFailure: (error) =>
@@ -418,7 +418,7 @@ export class ReplicaInstance {
     const { recovered, hasDiskSpace } = this.options;
     const point = this.snapshotPoint();
     if (recovered.history === null || point === null || !hasDiskSpace()) return;
-    await this.historyBudget.save(recovered.history, point);
+    await this.changeFileBudget.save(recovered.history, point);
   }
 
   /** Null in the middle of a slot, and if the data directory is gone. */

@@ -8,7 +8,7 @@ import { SEE, TRAVERSE } from '../../state/policy/trie-node.ts';
 import { neededBy } from '../../state/policy/writes.ts';
 import { MULTI_HEADER_BYTES } from '../../state/write-request.ts';
 import type { Caller } from '../caller.ts';
-import { TRIED_SHIFT } from './use-tree.ts';
+import { TRIED_SHIFT } from './used-path-tree.ts';
 
 /** Records the attempt, and for a multi that of its first operation. Does not move the reader. */
 export function recordWrite(caller: Caller, opcode: number, body: Reader): void {

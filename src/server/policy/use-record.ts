@@ -13,7 +13,7 @@ import type { UseSink } from '../../state/policy/refusal.ts';
 import type { Row } from '../../state/tree/layout.ts';
 import type { ZnodeReader } from '../../state/tree/znodes.ts';
 import { identityText } from '../auth/auth.ts';
-import { TRIED_SHIFT, type UseBudget, UsedPathTree } from './use-tree.ts';
+import { TRIED_SHIFT, type UseBudget, UsedPathTree } from './used-path-tree.ts';
 
 /** A week and a day, so that a weekly job is never missing. */
 const KEEP_SECONDS = 8 * 24 * 3_600;

@@ -2,7 +2,7 @@ import { assert } from '../../base/assert.ts';
 import { type Arena, CHUNK_BYTES } from './arena.ts';
 import { moveBlob } from './compact.ts';
 import { BLOB_CHUNK, ROW_BYTES, type Row } from './layout.ts';
-import { type OnMove, RowPacker } from './pack-rows.ts';
+import { type OnMove, RowPacker } from './row-packer.ts';
 import type { Tree } from './tree.ts';
 
 export interface ShrinkTuning {

@@ -206,7 +206,7 @@ export class Retention implements Reclaimable {
   }
 
   /** An idle server allocates nothing, but its history ages, and its files and volume change. */
-  private checkHistory(): void {
+  private checkUndoHistory(): void {
     const { watcher } = this;
     if (watcher === null || this.isChecking) return;
     this.isChecking = true;
@@ -235,7 +235,7 @@ export class Retention implements Reclaimable {
   private scheduleChecks(): void {
     if (this.watcher !== null && (this.watchesRoom || this.history.coveredCount > 0)) {
       const { clock } = this.parts.options;
-      this.stopChecking ??= startTask(clock, 'undoHistory', () => this.checkHistory());
+      this.stopChecking ??= startTask(clock, 'undoHistory', () => this.checkUndoHistory());
     } else {
       this.stopChecking?.();
       this.stopChecking = null;

@@ -8,7 +8,7 @@ const RETAINED_SHARE = 5 / 8;
 /** Of the budget: log growth between two snapshots. Less free space than that counts as low. */
 const INTERVAL_SHARE = 1 / 8;
 /** Of the free space at shutdown. The file stays until the next process writes a snapshot. */
-const UNDO_SHARE_OF_SPARE = 1 / 8;
+const CHANGE_FILE_SHARE_OF_SPARE = 1 / 8;
 const UNDO_SHARE_OF_VOLUME = 1 / 10;
 const UNDO_BYTES_MAX = 8_589_934_592;
 /**
@@ -116,8 +116,8 @@ export function volumeBytesFor(
   return Math.max(notLow, bytes / (1 - DEFAULT_UNDO_LEAVES_SHARE));
 }
 
-export function historyBytesFor(spareBytes: number): number {
-  return Math.max(0, spareBytes) * UNDO_SHARE_OF_SPARE;
+export function changeFileBytesFor(spareBytes: number): number {
+  return Math.max(0, spareBytes) * CHANGE_FILE_SHARE_OF_SPARE;
 }
 
 /** Space that other programs do not use on the log's volume. */
