@@ -22,7 +22,7 @@ use_volume() {
   [[ -d $1 && $ZOO_DATA_DIR == /data && ! -f /data/myid ]] || return 0
   # A dynamic observer has no myid.
   [[ ! -d /data/quoll || -d $2/quoll ]] || return 0
-  refuse_misplaced_link "$1" "$2"
+  refuse_misplaced_link "$2"
   has_files "$2" || has_files "$3" || is_mounted "$2" || is_mounted "$3" || return 0
   ZOO_DATA_DIR=$2
   [[ $ZOO_DATA_LOG_DIR == /datalog && ! -d /datalog/version-2 ]] || return 0
@@ -34,14 +34,14 @@ use_volume() {
   fi
 }
 
-# refuse_misplaced_link PARENT DATA_DIR: images up to 0.8.0 lack these directories, so a derived
+# refuse_misplaced_link DATA_DIR: images up to 0.8.0 lack the other images' directories, so a derived
 # image could create one with "ln -s". That command now puts its link inside the directory.
 refuse_misplaced_link() {
   local found
-  [[ ! -d $2/quoll ]] && ! is_mounted "$2" || return 0
-  found=$(find -L "$1" -maxdepth 5 -path '*/quoll/snapshots' -print -quit 2>/dev/null) || true
+  [[ ! -d $1/quoll && $1/ =~ ^(/bitnami|/var/lib/zookeeper)/ ]] && ! is_mounted "$1" || return 0
+  found=$(find -L "${BASH_REMATCH[1]}" -maxdepth 5 -path '*/quoll/snapshots' -print -quit 2>/dev/null) || true
   [[ -z $found ]] ||
-    fail "found data in ${found%/*/*} instead of $2; correct the mount, or remove the image's directory before you create a link in its place"
+    fail "found data in ${found%/*/*} instead of $1; correct the mount, or remove the image's directory before you create a link in its place"
 }
 
 # Prints the last value of a key in the zoo.cfg on standard input.

@@ -111,6 +111,25 @@ export async function groupAdvice() {
   }
 }
 
+/** A derived image's "ln -s" puts its link inside a directory that the image has. */
+export async function misplacedLink() {
+  const home = '/var/lib/zookeeper';
+  for (const [link, stored, env] of [
+    [home, 'data', { ZOOKEEPER_CLIENT_PORT: '2181' }],
+    [home, 'data', { ZOO_CFG_EXTRA: `dataDir=${home}/data` }],
+    [home, '.', { ZOO_DATA_DIR: home }],
+    ['/bitnami', 'zookeeper/data', { ZOO_DATA_DIR: '/bitnami/zookeeper/data' }],
+  ]) {
+    const start = (change) => {
+      const script = `volume /mnt; mkdir -p /mnt/${stored}/quoll/snapshots; ${change}
+        ln -s /mnt ${link}; entrypoint.sh zkServer.sh start-foreground`;
+      return inImage(script, { ...env, QUOLL_IMAGE: 'default' });
+    };
+    await assert.rejects(start(''), { code: 2, stderr: new RegExp(`found data in ${link}/mnt`) });
+    assert.equal(await start(`rm -r ${link}`), 'serve as 0');
+  }
+}
+
 export async function movedData() {
   const [, , block] = blocksOf('docs/migrating/from-zookeeper.md', "Replace Debian's package");
   const old = '/var/lib/zookeeper';
