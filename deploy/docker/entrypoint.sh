@@ -41,6 +41,8 @@ write_file() {
   if is_drop_in_root && [[ $directory == "$ZOO_CONF_DIR" ]]; then
     chown -h $SERVER_UID "$1" || true
     [[ $1 != */zoo.cfg ]] || give_to_server "$directory" -maxdepth 0
+  elif [[ $EUID == 0 && $1 == */myid && ! -O $directory ]]; then
+    chown -h --reference="$directory" "$1" 2>/dev/null || true
   fi
 }
 

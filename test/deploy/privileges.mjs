@@ -98,6 +98,12 @@ export async function linkedId() {
   assert.equal(await inImage(script), 'kept\n1');
 }
 
+export async function ownerOfId() {
+  const script = 'umask 077; entrypoint.sh true; owners /data/myid';
+  for (const image of ['default', 'drop-in'])
+    assert.equal(await inImage(script, { QUOLL_IMAGE: image }), '1000', image);
+}
+
 export async function groupAdvice() {
   for (const [data, env] of [
     ['/bitnami/zookeeper/data', { ALLOW_ANONYMOUS_LOGIN: 'yes' }],
