@@ -18,6 +18,8 @@ const CHECKS_BEFORE_TRANSFER = 10;
 const FULL_CHECKS_BEFORE_TRANSFER = 7;
 /** Four seconds: disconnected clients lose their requests in flight. */
 const CHECKS_BEFORE_DISCONNECT = 40;
+/** Seven seconds. By then, peers whose directories went at the same time have reported that. */
+const DETACHED_CHECKS_BEFORE_DISCONNECT = 70;
 /** A disk that has been stalled for `longStallMs` has had its time, so the checks count tenfold. */
 const LONG_STALL_WEIGHT = 10;
 /** A leader that has used this share of its memory for running ahead transfers at once. */
@@ -29,6 +31,8 @@ const SHORT_STALL_MS = 200;
 export interface VoterDisks {
   /** No write can be decided without a voter whose disk is full. */
   readonly isQuorumFull: boolean;
+  /** The other voters that report a working disk can decide writes. False if that is unknown. */
+  readonly hasHealthyQuorum: boolean;
   /** On the leader: a voter that has disk space and can be elected, or null. */
   readonly successorWithSpace: number | null;
 }
@@ -47,6 +51,8 @@ export interface DiskFaultPolicyOptions {
   readonly hasDiskSpace: () => boolean;
   /** True while the log's reserve is used up too. */
   readonly isExhausted: () => boolean;
+  /** True while the data directory is lost. */
+  readonly isDetached: () => boolean;
   /** See `ReplicaStore.fullAtMs`. */
   readonly fullAtMs: () => number | null;
   /** True if another server leads and has disk space. */
@@ -61,6 +67,8 @@ export class DiskFaultPolicy {
   private stalledChecks = 0;
   private heldUpChecks = 0;
   private fullChecks = 0;
+  /** The consecutive checks at which this server was detached, and a quorum was not. */
+  private detachedChecks = 0;
   private lastTick: number;
   /** Sampled by `check`, because every write asks for it. */
   private isQuorumFull = false;
@@ -118,6 +126,11 @@ export class DiskFaultPolicy {
     return this.heldUpChecks >= CHECKS_BEFORE_DISCONNECT;
   }
 
+  /** A detached server fails every write of its clients, which another server would accept. */
+  get sendsClientsAway(): boolean {
+    return this.detachedChecks >= DETACHED_CHECKS_BEFORE_DISCONNECT;
+  }
+
   /** Call every 100 ms on a server that has peers to fail over to. */
   check(): void {
     const { logger, replica, hasDiskSpace } = this.options;
@@ -128,6 +141,7 @@ export class DiskFaultPolicy {
     if (this.stalledChecks === CHECKS_BEFORE_TRANSFER && replica.heldUpMs === 0 && this.isStalled)
       logger.warn({ stalledMs }, 'disk stalled: keeping new log entries in memory');
     this.checkClients(isFull);
+    this.checkDetached();
     this.checkLeadership(isFull);
   }
 
@@ -156,6 +170,14 @@ export class DiskFaultPolicy {
     if (isFull || this.awaitsSpace)
       logger.warn({ heldUpMs }, 'disk full: disconnecting clients so that they fail over');
     else logger.warn({ heldUpMs }, 'disk stalled: disconnecting clients so that they fail over');
+  }
+
+  private checkDetached(): void {
+    const { logger, isDetached, voters } = this.options;
+    const hasBetterServer = isDetached() && voters()?.hasHealthyQuorum === true;
+    this.detachedChecks = hasBetterServer ? this.detachedChecks + 1 : 0;
+    if (this.detachedChecks === DETACHED_CHECKS_BEFORE_DISCONNECT)
+      logger.info({}, 'data directory lost: disconnecting clients so that they fail over');
   }
 
   private checkLeadership(isFull: boolean): void {

@@ -171,6 +171,7 @@ export class ReplicaInstance {
       slowWriteMs: config.timeouts.diskSlowMs,
       hasDiskSpace,
       isExhausted: () => storage.log.isExhausted,
+      isDetached: () => this.files.isDetached,
       fullAtMs: () => store.fullAtMs,
       // A dynamic observer is not notified of this, so it refuses writes when its disk is full.
       leaderHasDiskSpace: () => member?.leaderHasDiskSpace === true,

@@ -62,9 +62,11 @@ function roleOf(
       slowWriteMs: 400,
       voters: () => ({
         isQuorumFull: false,
+        hasHealthyQuorum: true,
         successorWithSpace: replica.successorWithSpace ?? null,
       }),
       isExhausted: () => false,
+      isDetached: () => false,
       fullAtMs: () => null,
     }),
     reachesLeader: () => replica.reachesLeader ?? true,

@@ -183,7 +183,7 @@ export class EnsembleAvailability implements Availability {
       if (this.options.replica.areWritesBlocked) this.dropWriters(drop);
       this.checkLag();
       if (!this.mayRefuseClients && ++this.checks % CHECKS_PER_SERVICE_STATE !== 0) return;
-      const refusesClients = disconnectsAtOnce(service());
+      const refusesClients = this.options.disk.sendsClientsAway || disconnectsAtOnce(service());
       if (refusesClients && !this.refusing) drop('all');
       this.refusing = refusesClients;
     });
@@ -196,7 +196,8 @@ export class EnsembleAvailability implements Availability {
   /** The inputs by which the service state disconnects clients, which are much cheaper than it. */
   private get mayRefuseClients(): boolean {
     const { ensemble, replica, disk, isContested } = this.options;
-    if (this.refusing || disk.refusesClients || isContested?.() === true) return true;
+    if (this.refusing || disk.refusesClients || disk.sendsClientsAway) return true;
+    if (isContested?.() === true) return true;
     return !ensemble.leaderServes && replica.paxos.status.role === 'leader';
   }
 

@@ -9,6 +9,7 @@ import { LeaderTransfer } from '../../cluster/leadership/transfer.ts';
 import type { Hello } from '../../cluster/transport/hello.ts';
 import type { PeerConnections } from '../../cluster/transport/peers.ts';
 import { schedulerOf } from '../../io/scheduler.ts';
+import { Quorums } from '../../paxos/quorum.ts';
 import type { Replica } from '../../replica/replica.ts';
 import type { VoterDisks } from '../disk/policy.ts';
 import type { PeeringOptions } from './peering.ts';
@@ -75,6 +76,13 @@ export class MemberLeadership implements VoterDisks {
 
   get isQuorumFull(): boolean {
     return isQuorumFull(this.options.replica.paxos.status.configuration.quorums, this.spaceOf);
+  }
+
+  get hasHealthyQuorum(): boolean {
+    const { replica, reportedBy } = this.options;
+    const { quorums } = replica.paxos.status.configuration;
+    const healthy = quorums.voters.flatMap(({ id }) => (reportedBy(id)?.isHealthy ? [id] : []));
+    return new Quorums(quorums).isWriteQuorum(new Set(healthy));
   }
 
   get successorWithSpace(): number | null {

@@ -137,7 +137,11 @@ export class ObserverPeering implements Peering {
   }
 
   get voterDisks(): VoterDisks {
-    return { isQuorumFull: this.peers.isQuorumFull, successorWithSpace: null };
+    return {
+      isQuorumFull: this.peers.isQuorumFull,
+      hasHealthyQuorum: false,
+      successorWithSpace: null,
+    };
   }
 
   /** The upstream voter checks this, and disconnects the observer otherwise. */

@@ -135,6 +135,36 @@ it('another error than a missing file still stops the server', async () => {
   expect(status?.phase).toBe('stopped');
 });
 
+describe('the clients of a member without its directory', () => {
+  it.each(['leader', 'follower'])(
+    'are disconnected by a %s if a quorum can write',
+    async (role) => {
+      const { bench, write } = await running(3);
+      const server = role === 'leader' ? bench.leader : bench.followers[0];
+      const others = bench.cluster.servers.filter((one) => one !== server);
+      const reader = bench.connect(server);
+      expect(await bench.answer(reader.exists('/'))).toBe(Err.ok);
+      server.disk.loseDirectory('/data');
+      await bench.wait(13);
+      expect(await bench.answer(reader.exists('/'))).toBeNull();
+      expect(await write(3, others)).toBe(6);
+    },
+  );
+
+  it.each([2, 3])('keep reading if %i members notice their loss 5 s apart', async (count) => {
+    const { bench } = await running(3);
+    const [first, ...later] = [...bench.followers, bench.leader].slice(0, count);
+    const reader = bench.connect(first);
+    expect(await bench.answer(reader.exists('/'))).toBe(Err.ok);
+    first.disk.loseDirectory('/data');
+    await bench.until(() => reasonsOf(first).includes(LOST), 6);
+    await bench.wait(0.5);
+    for (const { disk } of later) disk.loseDirectory('/data');
+    await bench.wait(13);
+    expect(await bench.answer(reader.exists('/'))).toBe(Err.ok);
+  });
+});
+
 describe.each(['/data', '/data/quoll/log'])('a member without %s', (directory) => {
   it('keeps its last snapshot current while it runs ahead of its log', async () => {
     const { bench, write, expectAllIn, expectAllAfterPowerFailure } = await running(3);
