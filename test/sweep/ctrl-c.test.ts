@@ -1,7 +1,15 @@
 /** How the built program ends after a signal. A script goes on unless it ends by SIGINT. */
-import { execFileSync, spawn } from 'node:child_process';
+import { execFileSync, spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
-import { closeSync, constants, createReadStream, existsSync, openSync, writeSync } from 'node:fs';
+import {
+  closeSync,
+  constants,
+  createReadStream,
+  existsSync,
+  openSync,
+  readFileSync,
+  writeSync,
+} from 'node:fs';
 import { text } from 'node:stream/consumers';
 import { fileURLToPath } from 'node:url';
 import { beforeEach, expect, it, onTestFinished } from 'vitest';
@@ -112,6 +120,27 @@ it('lock returns an exit code after Ctrl-C', () =>
     holder.child.stdin?.end();
     await holder.ended;
   }));
+
+const AS_FIRST_PROCESS = ['--map-root-user', '--pid', '--fork', '--kill-child'];
+const HAS_NAMESPACES = spawnSync('unshare', [...AS_FIRST_PROCESS, 'true']).status === 0;
+
+it.runIf(HAS_NAMESPACES).each([
+  ['acl /one --set world:anyone:ra', 'pass', 0],
+  ['rm -r /one', 'loseReply', 1],
+] as const)("as a container's first process, %s returns a code", (line, fate, code) =>
+  SweepTestbed.with([], async ({ zk, relay }) => {
+    await zk.create('/one');
+    const command = [process.execPath, BIN, ...line.split(' '), '--server', relay.address];
+    const { child, ended } = start('unshare', [...AS_FIRST_PROCESS, ...command]);
+    const children = `/proc/${child.pid}/task/${child.pid}/children`;
+    relay.onWrite = () => {
+      relay.onWrite = () => 'pass';
+      process.kill(Number.parseInt(readFileSync(children, 'utf8'), 10), 'SIGINT');
+      return fate;
+    };
+    expect(await ended).toEqual([code, null]);
+  }),
+);
 
 /** A pipe that takes nothing more until `read` is called. */
 function fullPipe(path: string) {
