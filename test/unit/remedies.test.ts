@@ -314,3 +314,14 @@ it('a refused change stream is accepted once another is closed', () => {
   expectRemedy(server, /too many change streams; close some/);
   expect(lastError(cancelFirst, subscribe(600))).toBe(Err.ok);
 });
+
+it('with more memory, such a read is served although a write follows', () => {
+  const { server, zk } = start(4_096);
+  zk.create('/b');
+  useKeeper(zk);
+  const outgrown = reads(70, '/b');
+  const replies = server.exchange(zk.peer, set('/b', MEGABYTE), outgrown, outgrown, create('/c'));
+  // Both together would exceed the limit of one client, and close its connection.
+  const codes = [Err.ok, Err.ok, Err.marshallingError, Err.ok];
+  expect(replies.slice(-4).map(({ err }) => err)).toEqual(codes);
+});

@@ -1,6 +1,8 @@
 // The limits on the reads whose reply can be far larger than the znodes that they name.
 import {
   EPHEMERALS_REPLY_BYTES_MIN,
+  KEEPER_ATOMIC_READ_BYTES_MAX,
+  KEEPER_READ_BYTES_MAX,
   MULTI_READ_CONFIGURED_BYTES_MIN,
   MULTI_READ_REPLY_BYTES_MIN,
   MULTI_READ_RESULT_BYTES_DEFAULT,
@@ -70,6 +72,16 @@ export function ephemeralsWithinLimits(
   return code;
 }
 
+/** The limit of a read of Keeper's that a write follows, so that it cannot run in slices. */
+export function passedKeeperReadBytesMax({
+  context: { pool },
+  replies: { output },
+}: Caller): number {
+  const ownBytes = REPLY_OUTPUT_SHARE * pool.clientBytesMax - output.bytes;
+  const bytes = Math.min(output.freeBytes, ownBytes, KEEPER_ATOMIC_READ_BYTES_MAX);
+  return Math.max(KEEPER_READ_BYTES_MAX, Math.floor(bytes));
+}
+
 /** Beyond `bytesMin`, a reply may take only the memory that all unread output leaves. */
 function replyBytesMax({ context: { pool }, replies }: Caller, bytesMin: number): number {
   const bytes = Math.min(replies.output.freeBytes, REPLY_OUTPUT_SHARE * pool.clientBytesMax);
@@ -77,6 +89,6 @@ function replyBytesMax({ context: { pool }, replies }: Caller, bytesMin: number)
 }
 
 /** Otherwise all reads of one turn would find the same memory free. */
-function countReply({ replies: { output } }: Caller): void {
+export function countReply({ replies: { output } }: Caller): void {
   if (output.bytes > OUTPUT_HIGH_WATER_BYTES) output.countMemory();
 }
