@@ -31,7 +31,7 @@ const SHORT_STALL_MS = 200;
 export interface VoterDisks {
   /** No write can be decided without a voter whose disk is full. */
   readonly isQuorumFull: boolean;
-  /** The other voters that report a working disk can decide writes. False if that is unknown. */
+  /** The other voters with a working disk can decide writes. False if that is unknown. */
   readonly hasHealthyQuorum: boolean;
   /** On the leader: a voter that has disk space and can be elected, or null. */
   readonly successorWithSpace: number | null;

@@ -32,6 +32,8 @@ import { SlownessMonitor } from './slowness.ts';
 const FIND_MS_MAX = 1_000;
 /** The number of observers that are asked for the log and snapshot before the members. */
 const NEIGHBOURS_MAX = 3;
+/** An observer gets no report on the voters' disks, but a slot this recent shows that they work. */
+const RECENT_SLOT_MS = 1_000;
 /** No preferred source: start with the first. */
 const ANY = NO_SERVER;
 
@@ -49,6 +51,8 @@ export class ObserverPeering implements Peering {
   private gossip: GossipAgent | null = null;
   private stops: (() => void)[] = [];
   private startedMs = 0;
+  /** The upstream voter's last decided slot, and when a tick first saw it. */
+  private progress = { slot: 0, atMs: Number.NEGATIVE_INFINITY };
   private isDiscovering = false;
   /** The join addresses are retried every second, but another ensemble there is logged once. */
   private hasLoggedMismatch = false;
@@ -139,7 +143,7 @@ export class ObserverPeering implements Peering {
   get voterDisks(): VoterDisks {
     return {
       isQuorumFull: this.peers.isQuorumFull,
-      hasHealthyQuorum: false,
+      hasHealthyQuorum: this.options.io.clock.monotonicMs() - this.progress.atMs < RECENT_SLOT_MS,
       successorWithSpace: null,
     };
   }
@@ -175,6 +179,9 @@ export class ObserverPeering implements Peering {
   }
 
   private tick(replica: Replica, stalledMs: number, ticks: number): void {
+    const slot = this.leaderDecidedSlot;
+    if (slot > this.progress.slot)
+      this.progress = { slot, atMs: this.options.io.clock.monotonicMs() };
     this.slowness.tick(ticks);
     this.peers.noteArrivals((id, frames) => {
       this.slowness.noteArriving(id, frames.arriving);

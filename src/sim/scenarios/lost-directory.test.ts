@@ -165,6 +165,33 @@ describe('the clients of a member without its directory', () => {
   });
 });
 
+describe('the clients of a dynamic observer without its directory', () => {
+  /** The answer to a read at the observer, 9 s after the observer has noticed the loss. */
+  async function readAfterLoss(loseVoters: boolean) {
+    const bench = new DiskBench(3, [], { joined: 1 });
+    await bench.wait(5);
+    const observer = bench.cluster.everyone.at(-1) as SimServer;
+    const [reader, writer] = [bench.connect(observer), bench.connect(bench.leader)];
+    expect(await bench.answer(reader.exists('/'))).toBe(Err.ok);
+    observer.disk.loseDirectory('/data');
+    await bench.until(() => reasonsOf(observer).includes(LOST), 6);
+    if (loseVoters) for (const { disk } of bench.cluster.servers) disk.loseDirectory('/data');
+    for (let i = 0; i < 45; i++) {
+      void writer.create(`/${writer.freshValue()}`, VALUE);
+      await bench.wait(0.2);
+    }
+    return bench.answer(reader.exists('/'));
+  }
+
+  it('are disconnected while the voters decide writes', async () => {
+    expect(await readAfterLoss(false)).toBeNull();
+  });
+
+  it('keep reading if the voters lose their directories too', async () => {
+    expect(await readAfterLoss(true)).toBe(Err.ok);
+  });
+});
+
 describe.each(['/data', '/data/quoll/log'])('a member without %s', (directory) => {
   it('keeps its last snapshot current while it runs ahead of its log', async () => {
     const { bench, write, expectAllIn, expectAllAfterPowerFailure } = await running(3);
