@@ -37,9 +37,13 @@ use_volume() {
 # refuse_misplaced_link DATA_DIR: images up to 0.8.0 lack the other images' directories, so a derived
 # image could create one with "ln -s". That command now puts its link inside the directory.
 refuse_misplaced_link() {
-  local found
+  local top found
   [[ ! -d $1/quoll && $1/ =~ ^(/bitnami|/var/lib/zookeeper)/ ]] && ! is_mounted "$1" || return 0
-  found=$(find -L "${BASH_REMATCH[1]}" -maxdepth 5 -path '*/quoll/snapshots' -print -quit 2>/dev/null) || true
+  top=${BASH_REMATCH[1]}
+  found=$(find -L "$top" -maxdepth 5 -path '*/quoll/snapshots' -print -quit 2>/dev/null) || true
+  # Only behind a link, because ZooKeeper's files may also be mounted here for an import.
+  [[ -n $found || -d $1/version-2 ]] || found=$(find "$top" -maxdepth 3 -type l -exec \
+    find -L {} -maxdepth 4 -path '*/version-2/snapshot.*' -print -quit \; 2>/dev/null | head -n 1) || true
   [[ -z $found ]] ||
     fail "found data in ${found%/*/*} instead of $1; correct the mount, or remove the image's directory before you create a link in its place"
 }

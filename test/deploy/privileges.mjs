@@ -120,14 +120,15 @@ export async function groupAdvice() {
 /** A derived image's "ln -s" puts its link inside a directory that the image has. */
 export async function misplacedLink() {
   const home = '/var/lib/zookeeper';
-  for (const [link, stored, env] of [
+  for (const [link, stored, env, entry = 'quoll/snapshots'] of [
     [home, 'data', { ZOOKEEPER_CLIENT_PORT: '2181' }],
+    [home, 'data', { ZOOKEEPER_CLIENT_PORT: '2181' }, 'version-2/snapshot.1'],
     [home, 'data', { ZOO_CFG_EXTRA: `dataDir=${home}/data` }],
     [home, '.', { ZOO_DATA_DIR: home }],
     ['/bitnami', 'zookeeper/data', { ZOO_DATA_DIR: '/bitnami/zookeeper/data' }],
   ]) {
     const start = (change) => {
-      const script = `volume /mnt; mkdir -p /mnt/${stored}/quoll/snapshots; ${change}
+      const script = `volume /mnt; mkdir -p /mnt/${stored}/${entry}; ${change}
         ln -s /mnt ${link}; entrypoint.sh zkServer.sh start-foreground`;
       return inImage(script, { ...env, QUOLL_IMAGE: 'default' });
     };
