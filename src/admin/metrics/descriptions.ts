@@ -41,7 +41,7 @@ const SERVICE: MetricGroup = {
     'server_state peer_state':
       'The role, as text. `leading - synchronization` means elected but not yet serving.',
     quoll_info: 'Always 1, with the version and the role as labels',
-    quoll_serving: '1 if the server answers reads',
+    quoll_serving: '1 if the server answers reads. A lost data directory does not clear it.',
     quoll_is_leader: '1 on the leader of an ensemble',
     quoll_accepts_sessions:
       '1 if a new client gets a session. `/readyz` depends on this value alone.',

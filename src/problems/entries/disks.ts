@@ -152,10 +152,13 @@ export const DISKS: Entries = {
     steps: [
       'If a quorum still serves, replace the member. Otherwise copy the files away, stop all servers, restore the highest zxid into empty directories, and write `myid` again.',
     ],
+    clients:
+      'This server opens no session. Connected clients can read, but are disconnected after 7 s if other servers can write.',
     causes: "The server's files are no longer at their paths.",
     alerts: ['QuollDataDirectoryLost'],
     logs: [
       'data directory was removed, emptied or unmounted: acknowledging no writes until it is back',
+      'data directory lost: disconnecting clients so that they fail over',
       'saved the data in memory as a last snapshot',
       'cannot save the data in memory as a last snapshot',
     ],
