@@ -1,4 +1,4 @@
-# Chooses the data directories from the container's volumes. Sourced by entrypoint.sh.
+# Chooses the data directories from the container's volumes. Sourced by entrypoint.sh and node.sh.
 
 # Succeeds if the path, or a parent of it other than /, is a mount point.
 is_mounted() {

@@ -135,6 +135,13 @@ export async function misplacedLink() {
     await assert.rejects(start(''), { code: 2, stderr: new RegExp(`found data in ${link}/mnt`) });
     assert.equal(await start(`rm -r ${link}`), 'serve as 0');
   }
+  const withoutEntryPoint = (change) => {
+    const script = `volume /mnt; mkdir -p /mnt/data/quoll/snapshots; ${change}
+      ln -s /mnt ${home}; echo dataDir=${home}/data >/conf/zoo.cfg; quoll serve /conf/zoo.cfg`;
+    return inImage(script, { QUOLL_IMAGE: 'default' });
+  };
+  await assert.rejects(withoutEntryPoint(''), { code: 2, stderr: /found data in/ });
+  assert.equal(await withoutEntryPoint(`rm -r ${home}`), 'serve as 0');
 }
 
 export async function movedData() {
