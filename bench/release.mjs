@@ -100,7 +100,11 @@ function commitOf(name) {
   }
 }
 
-/** Each server's CPU time for a whole burst, in ms. */
+/**
+ * Each server's CPU time for its cheapest burst, in ms. The first burst also pays for V8's compiler.
+ * Any burst can meet a full collection of its set-up's garbage, which doubles the cost of `wide`,
+ * and whether it does depends on the size of the build's heap.
+ */
 async function measureBursts(generator, servers, testCase) {
   const bench = {
     // The samples are keyed by name, and all of these servers have the same.
@@ -110,9 +114,7 @@ async function measureBursts(generator, servers, testCase) {
     progress() {},
   };
   const [{ details }] = await measureBurst(bench, testCase);
-  return Object.values(details).map(
-    (bursts) => bursts.reduce((sum, { threadsMs }) => sum + threadsMs, 0) / bursts.length,
-  );
+  return Object.values(details).map((bursts) => Math.min(...bursts.map((one) => one.threadsMs)));
 }
 
 async function runSlice(generator, server, testCase, warmupSeconds) {
