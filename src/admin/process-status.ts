@@ -162,7 +162,7 @@ export class ProcessStatus implements ServerStatus {
   private readonly log: ServiceStateLogger;
   private sampledPosition = '';
   /** The size of the history when the volumes were measured. */
-  private sampledHistory = { snapshots: 0, log: 0, total: 0 };
+  private sampledUndoBytes = { snapshots: 0, log: 0, total: 0 };
   /** The samples since the last write or snapshot. */
   private idleSamples = 0;
 
@@ -270,7 +270,7 @@ export class ProcessStatus implements ServerStatus {
       conditions.unshift({ code: diagnosis.cause, servers: diagnosis.servers });
     const facts = {
       phase,
-      ...this.spaceWithoutHistory(),
+      ...this.spaceWithoutUndoHistory(),
       archive: this.archive,
       conditions,
     };
@@ -347,15 +347,15 @@ export class ProcessStatus implements ServerStatus {
   }
 
   /** The history is removed when space is short, so it must not cause a warning. */
-  private spaceWithoutHistory(): { volume: Volume | null; usedBytes: number } {
-    const { sampledHistory: history } = this;
+  private spaceWithoutUndoHistory(): { volume: Volume | null; usedBytes: number } {
+    const { sampledUndoBytes: undo } = this;
     const volumes = [
-      withMoreFree(this.dataDir.volume, history.snapshots),
-      withMoreFree(this.logDir.volume, history.log),
+      withMoreFree(this.dataDir.volume, undo.snapshots),
+      withMoreFree(this.logDir.volume, undo.log),
     ].flat();
     return {
       volume: volumes.sort((a, b) => a.freeBytes - b.freeBytes)[0] ?? null,
-      usedBytes: Math.max(0, usedBytesOf(this, this.config) - history.total),
+      usedBytes: Math.max(0, usedBytesOf(this, this.config) - undo.total),
     };
   }
 
@@ -382,9 +382,9 @@ export class ProcessStatus implements ServerStatus {
     const listsFiles = this.idleSamples < 2 || this.idleSamples % IDLE_SAMPLES_PER_LISTING === 0;
     const samples = [this.dataDir.sample(listsFiles), this.logDir.sample(listsFiles)];
     const storage = instance?.storage;
-    const history = storage && { ...storage.reclaimableBytes, total: storage.undoBytes };
+    const undo = storage && { ...storage.reclaimableBytes, total: storage.undoBytes };
     void Promise.all(samples).then(() => {
-      this.sampledHistory = history ?? this.sampledHistory;
+      this.sampledUndoBytes = undo ?? this.sampledUndoBytes;
     });
     instance?.sequences.step(slot);
   }

@@ -17,12 +17,12 @@ import { ResumableTreeWalk } from './walk.ts';
 function start() {
   const harness = new Harness();
   const { tree } = harness.state;
-  const history = new ChangeBuffer(harness.state, 65_536);
-  harness.state.observe(history);
+  const changeBuffer = new ChangeBuffer(harness.state, 65_536);
+  harness.state.observe(changeBuffer);
   const pausedAt = (path: string) => {
     const walk = new ResumableTreeWalk(
       tree,
-      history.bookmarks,
+      changeBuffer.bookmarks,
       tree.find(utf8Encode(path), 0, path.length),
     );
     walk.pause();
@@ -38,13 +38,13 @@ function start() {
     walk.pause();
     return utf8Decode(path.bytes, 0, path.at);
   };
-  return { harness, tree, history, pausedAt, step, zk: harness.open() };
+  return { harness, tree, changeBuffer, pausedAt, step, zk: harness.open() };
 }
 
 it('walks that share bookmarks each visit what stays in their own subtree, once', () => {
   for (let seed = 0; seed < sampleOf(50); seed++) {
     const prng = new Prng(seed);
-    const { harness, history, pausedAt, step, zk } = start();
+    const { harness, changeBuffer, pausedAt, step, zk } = start();
     const anyPath = (depth: number) =>
       `/t${Array.from({ length: prng.below(depth) }, () => `/${prng.below(3)}`).join('')}`;
     const below = (path: string): string[] =>
@@ -78,7 +78,7 @@ it('walks that share bookmarks each visit what stays in their own subtree, once'
       );
       for (let steps = prng.below(4); steps > 0; steps--) shrinker.step();
     }
-    expect(history.bookmarks.size).toBe(0);
+    expect(changeBuffer.bookmarks.size).toBe(0);
   }
 });
 
@@ -107,10 +107,10 @@ it('a delete does no work for each paused walk', () => {
 });
 
 it("checking long ACLs counts towards a turn's budget", () => {
-  const { history, zk } = start();
+  const { changeBuffer, zk } = start();
   const acl = [{ perms: 1, scheme: 'digest', id: `${'x'.repeat(100_000)}:hash` }];
   for (let i = 0; i < 50; i++) zk.create(`/${i}`, '', 0, acl);
-  const hub = new Subscriptions(history, new SimClock(), { add: () => {} });
+  const hub = new Subscriptions(changeBuffer, new SimClock(), { add: () => {} });
   let checkedBytes = 0;
   const subscriber = {
     replies: { askForRoom: () => 1e9, begin: () => new Writer(), endPage: () => {} },

@@ -19,16 +19,16 @@ export type Sight = 'whole' | 'revoked' | 'none';
 
 /** Applies ACLs to records: a change needs READ both when it happened and now. */
 export class ChangeAclFilter {
-  private readonly history: ChangeBuffer;
+  private readonly changeBuffer: ChangeBuffer;
   private readonly other: RecordView;
   private readonly decoded: Acl[] = [];
   /** The delete records of znodes that had a setACL, by `keyOf`, oldest first. Built on demand. */
   private readonly deletions = new Map<string, number>();
   private indexedTo = 0;
 
-  constructor(history: ChangeBuffer) {
-    this.history = history;
-    this.other = history.newView();
+  constructor(changeBuffer: ChangeBuffer) {
+    this.changeBuffer = changeBuffer;
+    this.other = changeBuffer.newView();
   }
 
   of(record: RecordView, reader: AclReader): Sight {
@@ -51,31 +51,35 @@ export class ChangeAclFilter {
 
   /** For a deleted znode, its last ACL counts. A new znode at its path is another one. */
   private allowedNow(record: RecordView, reader: AclReader): boolean {
-    const { history } = this;
-    if (record.next >= history.lastAclChangeAt) return true;
-    const { tree, acls } = history.state;
+    const { changeBuffer } = this;
+    if (record.next >= changeBuffer.lastAclChangeAt) return true;
+    const { tree, acls } = changeBuffer.state;
     const row = tree.find(record.bytes, record.pathFrom, record.pathTo);
     if (row !== 0 && tree.czxid(row) === record.czxid) {
       return reader.aclAllowsRead(acls.get(tree.acl(row)));
     }
     this.indexDeletions();
     const at = this.deletions.size === 0 ? undefined : this.deletions.get(keyOf(record));
-    return at === undefined || this.allowedThen(history.read(at, this.other), reader);
+    return at === undefined || this.allowedThen(changeBuffer.read(at, this.other), reader);
   }
 
   private indexDeletions(): void {
-    const { history, deletions, other } = this;
-    if (this.indexedTo === history.end) return;
+    const { changeBuffer, deletions, other } = this;
+    if (this.indexedTo === changeBuffer.end) return;
     for (const [key, at] of deletions) {
-      if (at >= history.start) break;
+      if (at >= changeBuffer.start) break;
       deletions.delete(key);
     }
-    for (let at = Math.max(this.indexedTo, history.start); at < history.end; at = other.next) {
-      history.read(at, other);
+    for (
+      let at = Math.max(this.indexedTo, changeBuffer.start);
+      at < changeBuffer.end;
+      at = other.next
+    ) {
+      changeBuffer.read(at, other);
       if (other.code === ChangeCode.deleted && other.aversion !== 0)
         deletions.set(keyOf(other), at);
     }
-    this.indexedTo = history.end;
+    this.indexedTo = changeBuffer.end;
   }
 
   private allows(bytes: Uint8Array, from: number, length: number, reader: AclReader): boolean {

@@ -11,35 +11,35 @@ const MIB = 1024 * 1024;
 function start(capacity: number, Kind = ChangeBuffer) {
   const harness = new Harness();
   const zk = harness.open();
-  const history = new Kind(harness.state, capacity);
-  harness.state.observe(history);
-  return { zk, history };
+  const changeBuffer = new Kind(harness.state, capacity);
+  harness.state.observe(changeBuffer);
+  return { zk, changeBuffer };
 }
 
-function pathsIn(history: ChangeBuffer, record: RecordView): string[] {
+function pathsIn(changeBuffer: ChangeBuffer, record: RecordView): string[] {
   const paths: string[] = [];
-  for (let at = history.start; at < history.end; at = record.next) {
-    paths.push(history.read(at, record).path);
+  for (let at = changeBuffer.start; at < changeBuffer.end; at = record.next) {
+    paths.push(changeBuffer.read(at, record).path);
   }
   return paths;
 }
 
 it('a new history allocates only a part of a large capacity', () => {
-  expect(start(32 * MIB).history.newView().bytes.length).toBe(4 * MIB);
+  expect(start(32 * MIB).changeBuffer.newView().bytes.length).toBe(4 * MIB);
 });
 
 it.each([4 * MIB + 8, 6 * MIB])(
   'a view made earlier reads every record while a ring of %i bytes grows and wraps',
   (capacity) => {
-    const { zk, history } = start(capacity);
-    const record = history.newView();
+    const { zk, changeBuffer } = start(capacity);
+    const record = changeBuffer.newView();
     const data = 'x'.repeat(MIB / 4);
     const fitting = Math.floor(capacity / data.length) - 2;
     const created: string[] = [];
     for (let i = 0; i < 2 * fitting; i++) {
       created.push(`/${i}`);
       zk.create(`/${i}`, data);
-      const kept = pathsIn(history, record);
+      const kept = pathsIn(changeBuffer, record);
       expect(kept.length).toBeGreaterThanOrEqual(Math.min(created.length, fitting));
       expect(kept).toEqual(created.slice(-kept.length));
     }
@@ -57,7 +57,7 @@ class EncodingFromTree extends ChangeBuffer {
 
 it('a record copied from a setData equals the one encoded from the tree', () => {
   const [copied, encoded] = [ChangeBuffer, EncodingFromTree].map((Kind) => {
-    const { zk, history } = start(MIB, Kind);
+    const { zk, changeBuffer } = start(MIB, Kind);
     zk.create('/open');
     zk.create('/unreadable', '', 0, [{ perms: Perm.write, scheme: 'world', id: 'anyone' }]);
     for (const path of ['/open', '/unreadable']) {
@@ -67,8 +67,8 @@ it('a record copied from a setData equals the one encoded from the tree', () => 
         zk.multi(set, set);
       }
     }
-    expect(pathsIn(history, history.newView())).toHaveLength(2 + 2 * 7 * 3);
-    return Buffer.concat(history.save()).toString('hex');
+    expect(pathsIn(changeBuffer, changeBuffer.newView())).toHaveLength(2 + 2 * 7 * 3);
+    return Buffer.concat(changeBuffer.save()).toString('hex');
   });
   expect(copied).toBe(encoded);
 });

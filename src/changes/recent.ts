@@ -39,44 +39,47 @@ export interface RecentOptions {
  * It scans the history from its end, all of it for a path with few changes.
  */
 export async function recentChanges(
-  { history, aclFilter }: { readonly history: ChangeBuffer; readonly aclFilter: ChangeAclFilter },
+  {
+    changeBuffer,
+    aclFilter,
+  }: { readonly changeBuffer: ChangeBuffer; readonly aclFilter: ChangeAclFilter },
   path: string,
   reader: AclReader,
   { limit, bytesMax, pause }: RecentOptions,
 ): Promise<RecentChanges> {
   const changes: RecentChange[] = [];
   const scope = new SubscriptionScope(path, Scope.node);
-  const record = history.newView();
+  const record = changeBuffer.newView();
   let bytes = 0;
-  let to = history.end;
-  for (const from of history.partStarts.reverse()) {
+  let to = changeBuffer.end;
+  for (const from of changeBuffer.partStarts.reverse()) {
     // Writes during the pause have evicted this part.
-    if (from < history.start) break;
-    for (const at of addressesIn(history, from, to, scope).reverse()) {
-      if (aclFilter.of(history.read(at, record), reader) !== 'whole') continue;
+    if (from < changeBuffer.start) break;
+    for (const at of addressesIn(changeBuffer, from, to, scope).reverse()) {
+      if (aclFilter.of(changeBuffer.read(at, record), reader) !== 'whole') continue;
       const change = decode(record);
       bytes += change.data?.length ?? 0;
       if (changes.length >= limit || bytes > bytesMax) {
-        return { changes, isTruncated: true, oldestZxid: history.oldest.zxid };
+        return { changes, isTruncated: true, oldestZxid: changeBuffer.oldest.zxid };
       }
       changes.push(change);
     }
     to = from;
     await pause?.();
   }
-  return { changes, isTruncated: false, oldestZxid: history.oldest.zxid };
+  return { changes, isTruncated: false, oldestZxid: changeBuffer.oldest.zxid };
 }
 
 function addressesIn(
-  history: ChangeBuffer,
+  changeBuffer: ChangeBuffer,
   from: number,
   to: number,
   scope: SubscriptionScope,
 ): number[] {
-  const record = history.newView();
+  const record = changeBuffer.newView();
   const addresses: number[] = [];
   for (let at = from; at < to; at = record.next) {
-    if (history.read(at, record).code === NO_EFFECT) continue;
+    if (changeBuffer.read(at, record).code === NO_EFFECT) continue;
     if (scope.includes(record.bytes, record.pathFrom, record.pathTo)) addresses.push(at);
   }
   return addresses;

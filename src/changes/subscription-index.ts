@@ -38,10 +38,10 @@ export class SubscriptionIndex {
   }
 
   /** The audiences of the records from an address on. The caller empties their `addresses`. */
-  match(history: ChangeBuffer, from: number, record: RecordView): Audience[] {
+  match(changeBuffer: ChangeBuffer, from: number, record: RecordView): Audience[] {
     const matched: Audience[] = [];
-    for (let at = from; at < history.end; at = record.next) {
-      if (history.read(at, record).code === NO_EFFECT) continue;
+    for (let at = from; at < changeBuffer.end; at = record.next) {
+      if (changeBuffer.read(at, record).code === NO_EFFECT) continue;
       const { bytes, pathFrom, pathTo } = record;
       this.matchPrefix(record, 1, matched);
       for (let to = pathFrom + 2; to <= pathTo; to++) {

@@ -24,7 +24,7 @@ export interface Subscriber extends AclReader {
 
 /** What the subscriptions of a server share. They send one after the other. */
 export interface Shared {
-  readonly history: ChangeBuffer;
+  readonly changeBuffer: ChangeBuffer;
   readonly aclFilter: ChangeAclFilter;
   readonly record: RecordView;
   readonly pages: ChangePageWriter;
@@ -85,20 +85,20 @@ export class Subscription implements AclReader {
     const { bytes } = this.scope;
     const perms = this.walk === null ? SEE : Perm.read;
     if (this.tenant?.may(perms, bytes, 0, bytes.length) === false) return true;
-    const top = this.walk === null ? 0 : this.scope.topIn(this.shared.history.state.tree);
+    const top = this.walk === null ? 0 : this.scope.topIn(this.shared.changeBuffer.state.tree);
     return top !== 0 && !this.isReadable(top);
   }
 
   /** Sends the new records that it selects, while it is live. Returns the work done, in bytes. */
   deliver(addresses: readonly number[], budgetBytes: number): number {
-    const { history, record, pages } = this.shared;
+    const { changeBuffer, record, pages } = this.shared;
     this.open(budgetBytes);
     for (const at of addresses) {
       if (!this.hasCapacity) {
         this.cursor = at;
         break;
       }
-      this.send(history.read(at, record));
+      this.send(changeBuffer.read(at, record));
     }
     // A page for hidden changes alone would show when they happen.
     return this.close(budgetBytes, this.cursor === LIVE && pages.bytes > 0);
@@ -106,17 +106,17 @@ export class Subscription implements AclReader {
 
   /** Sends records from the cursor on, then more of the listing. Returns the work done. */
   catchUp(budgetBytes: number): number {
-    const { history, record } = this.shared;
+    const { changeBuffer, record } = this.shared;
     this.open(budgetBytes);
-    while (this.cursor < history.end && this.hasCapacity) {
-      this.cursor = history.read(this.cursor, record).next;
+    while (this.cursor < changeBuffer.end && this.hasCapacity) {
+      this.cursor = changeBuffer.read(this.cursor, record).next;
       this.budgetBytes -= VISIT_COST_BYTES;
       if (record.code === NO_EFFECT) continue;
       if (this.scope.includes(record.bytes, record.pathFrom, record.pathTo)) this.send(record);
       if (this.walk !== null) this.listParent(record);
     }
     if (this.walk !== null) this.list(this.walk);
-    if (this.cursor >= history.end && this.walk === null) this.cursor = LIVE;
+    if (this.cursor >= changeBuffer.end && this.walk === null) this.cursor = LIVE;
     return this.close(budgetBytes, this.cursor === LIVE);
   }
 
@@ -124,7 +124,7 @@ export class Subscription implements AclReader {
   fail(code: number): void {
     const { replies } = this.subscriber;
     const writer = replies.begin();
-    writer.i64(this.shared.history.oldest.zxid);
+    writer.i64(this.shared.changeBuffer.oldest.zxid);
     writer.i32(NO_CHECK);
     replies.endPage(this.id, code);
   }
@@ -147,15 +147,15 @@ export class Subscription implements AclReader {
   }
 
   private close(budgetBytes: number, isAtEnd: boolean): number {
-    const { history, pages } = this.shared;
-    pages.close(isAtEnd ? history : null);
-    if (isAtEnd) this.reportedZxid = history.zxid;
+    const { changeBuffer, pages } = this.shared;
+    pages.close(isAtEnd ? changeBuffer : null);
+    if (isAtEnd) this.reportedZxid = changeBuffer.zxid;
     this.credit -= pages.bytes;
     return budgetBytes - this.budgetBytes + pages.bytes;
   }
 
   private send(record: RecordView): void {
-    const { history, aclFilter, pages } = this.shared;
+    const { changeBuffer, aclFilter, pages } = this.shared;
     const sight = aclFilter.of(record, this);
     // The path may have been looked up in the tree, even if the change is hidden.
     this.budgetBytes -= VISIT_COST_BYTES + record.pathTo - record.pathFrom;
@@ -163,13 +163,13 @@ export class Subscription implements AclReader {
     else if (sight === 'revoked') pages.revocation(record);
     if (sight !== 'none' && this.writeDetails !== undefined) {
       // The history lacks them. The present ones serve, because a later setACL has its own record.
-      const { tree } = history.state;
+      const { tree } = changeBuffer.state;
       const row = sight === 'whole' ? tree.find(record.bytes, record.pathFrom, record.pathTo) : 0;
       const isSame = row !== 0 && tree.czxid(row) === record.czxid && this.isReadable(row);
       this.addDetails(isSame ? row : 0);
     }
     if (this.walk !== null && sight === 'whole' && this.revealsChildren(record)) {
-      this.walk.restart(this.scope.topIn(history.state.tree));
+      this.walk.restart(this.scope.topIn(changeBuffer.state.tree));
     }
   }
 
@@ -192,7 +192,7 @@ export class Subscription implements AclReader {
     const parentTo = Math.max(lastSlash(bytes, pathFrom, pathTo), pathFrom + 1);
     if (!this.scope.includes(bytes, pathFrom, parentTo)) return;
     if (this.tenant?.may(Perm.read, bytes, pathFrom, parentTo) === false) return;
-    const { tree } = this.shared.history.state;
+    const { tree } = this.shared.changeBuffer.state;
     this.budgetBytes -= VISIT_COST_BYTES + parentTo - pathFrom;
     const row = tree.find(bytes, pathFrom, parentTo);
     // After a later change of its children, that change's record sends the stat.
@@ -205,8 +205,8 @@ export class Subscription implements AclReader {
 
   /** Like getChildren, it does not show the names below a znode that may not be read. */
   private list(walk: ResumableTreeWalk): void {
-    const { history, pages } = this.shared;
-    const { tree } = history.state;
+    const { changeBuffer, pages } = this.shared;
+    const { tree } = changeBuffer.state;
     const { scope } = this.scope;
     walk.resume();
     while (walk.next !== 0 && this.hasCapacity) {
@@ -219,20 +219,20 @@ export class Subscription implements AclReader {
       this.budgetBytes -= VISIT_COST_BYTES;
       walk.advance(isVisible && (scope === Scope.subtree || (scope === Scope.children && isAtTop)));
     }
-    if (walk.next === 0 && this.cursor >= history.end) this.walk = null;
+    if (walk.next === 0 && this.cursor >= changeBuffer.end) this.walk = null;
     else walk.pause();
   }
 
   private isReadable(row: Row): boolean {
     const { tenant } = this;
-    const trieNode = tenant?.policy.trie.ofRow(this.shared.history.state.tree, row);
+    const trieNode = tenant?.policy.trie.ofRow(this.shared.changeBuffer.state.tree, row);
     return (
       (tenant === null || trieNode?.allows(tenant, Perm.read) === true) && this.isAclReadable(row)
     );
   }
 
   private isAclReadable(row: Row): boolean {
-    const { tree, acls } = this.shared.history.state;
+    const { tree, acls } = this.shared.changeBuffer.state;
     return this.aclAllowsRead(acls.get(tree.acl(row)));
   }
 }

@@ -69,14 +69,14 @@ class Tap {
 }
 
 function setUp(capacity = 1_048_576, harness = new Harness()) {
-  const history = new ChangeBuffer(harness.state, capacity);
-  harness.state.observe(history);
+  const changeBuffer = new ChangeBuffer(harness.state, capacity);
+  harness.state.observe(changeBuffer);
   harness.state.beginEntry(Uint8Array.of(1, 2, 3, 4));
   const clock = new SimClock();
-  const hub = new Subscriptions(history, clock, {
+  const hub = new Subscriptions(changeBuffer, clock, {
     add: (task) => clock.afterTurn(() => task.flush()),
   });
-  const now = (): StreamPosition => ({ zxid: history.zxid, check: history.check });
+  const now = (): StreamPosition => ({ zxid: changeBuffer.zxid, check: changeBuffer.check });
   const subscribe = (path: string, from: StreamPosition | null, credit = 1e9, scope = 2) => {
     const tap = new Tap(from === null ? path : null);
     const subscribed = new SubscriptionScope(path, scope);
@@ -84,7 +84,7 @@ function setUp(capacity = 1_048_576, harness = new Harness()) {
     clock.settle();
     return tap;
   };
-  return { harness, history, clock, hub, now, subscribe, zk: harness.open() };
+  return { harness, changeBuffer, clock, hub, now, subscribe, zk: harness.open() };
 }
 
 it('delivers each value of a multi, nothing of a failed one, and a session end whole', () => {
@@ -125,7 +125,7 @@ describe('the edge of the history', () => {
   it('every position either replays all that follows it, or is too old', () => {
     for (let seed = 0; seed < sampleOf(20); seed++) {
       const prng = new Prng(seed);
-      const { zk, now, subscribe, history, hub, harness } = setUp(prng.between(4_096, 5_000));
+      const { zk, now, subscribe, changeBuffer, hub, harness } = setUp(prng.between(4_096, 5_000));
       zk.create('/a');
       const positions = [now()];
       const lines: (string | null)[] = [];
@@ -136,11 +136,11 @@ describe('the edge of the history', () => {
         zk.multi(set, { opcode: Op.check, path: fails ? '/none' : '/a' });
         lines.push(fails ? null : `dataChanged /a ${data}`);
         positions.push(now());
-        const saved = new ChangeBuffer(harness.state, history.capacity * 2);
-        saved.load(history.oldest, Buffer.concat(history.save()));
+        const saved = new ChangeBuffer(harness.state, changeBuffer.capacity * 2);
+        saved.load(changeBuffer.oldest, Buffer.concat(changeBuffer.save()));
         for (const [index, position] of positions.entries()) {
-          const isKept = position.zxid >= history.oldest.zxid;
-          if (position.zxid < history.oldest.zxid - 1) continue;
+          const isKept = position.zxid >= changeBuffer.oldest.zxid;
+          if (position.zxid < changeBuffer.oldest.zxid - 1) continue;
           const tap = subscribe('/a', position);
           expect(tap.error).toBe(isKept ? 0 : PositionErr.tooOld);
           expect(tap.lines).toEqual(isKept ? lines.slice(index).filter(Boolean) : []);
@@ -148,15 +148,15 @@ describe('the edge of the history', () => {
           hub.drop(tap);
         }
       }
-      expect(history.oldest.zxid).toBeGreaterThan(50);
+      expect(changeBuffer.oldest.zxid).toBeGreaterThan(50);
     }
   });
 
   it('uses nearly all of its memory for small changes', () => {
-    const { zk, history } = setUp(65_536);
+    const { zk, changeBuffer } = setUp(65_536);
     for (let i = 0; i < 2_000; i++) zk.setData('/', 'abc');
-    expect(history.usedBytes).toBeGreaterThan(64_000);
-    expect(history.usedBytes).toBeLessThanOrEqual(65_536);
+    expect(changeBuffer.usedBytes).toBeGreaterThan(64_000);
+    expect(changeBuffer.usedBytes).toBeLessThanOrEqual(65_536);
   });
 
   it('ends a slow subscriber without a gap, and keeps a fast and a quiet one', () => {
@@ -359,7 +359,7 @@ describe('a listing in many pages', () => {
     given.zk.setACL('/t', THEIRS);
     grant(1e6);
     expect([tap.error, tap.batches, given.hub.count]).toEqual([Err.noAuth, [], 0]);
-    expect(given.history.bookmarks.size).toBe(0);
+    expect(given.changeBuffer.bookmarks.size).toBe(0);
   });
 
   it.each([
@@ -368,7 +368,7 @@ describe('a listing in many pages', () => {
   ])('with scope %i is the readable tree at its zxid, whatever is written', (scope, depth) => {
     for (let seed = 0; seed < sampleOf(400); seed++) {
       const prng = new Prng(seed);
-      const { zk, subscribe, clock, hub, harness, history } = setUp();
+      const { zk, subscribe, clock, hub, harness, changeBuffer } = setUp();
       const anyPath = () =>
         `/t${Array.from({ length: prng.below(4) }, () => `/${prng.below(3)}`).join('')}`;
       const anyWrite = () => {
@@ -394,7 +394,7 @@ describe('a listing in many pages', () => {
         return [path, ...names.flatMap((name) => below(`${path}/${name}`, levels - 1))];
       };
       const paths = below('/t', depth).sort();
-      expect([tap.batches[0]?.zxid, history.bookmarks.size]).toEqual([harness.state.zxid, 0]);
+      expect([tap.batches[0]?.zxid, changeBuffer.bookmarks.size]).toEqual([harness.state.zxid, 0]);
       expect(tap.changes.map(({ path, data, stat }) => [path, text(data), stat])).toEqual(
         paths.map((path) => [path, ` ${harness.data(path)}`, harness.stat(path)]),
       );

@@ -33,7 +33,7 @@ export interface TurnEnd {
 
 /** A server's subscriptions. It sends their pages at the end of each turn, within a budget. */
 export class Subscriptions {
-  readonly history: ChangeBuffer;
+  readonly changeBuffer: ChangeBuffer;
   readonly aclFilter: ChangeAclFilter;
   count = 0;
   heapBytes = 0;
@@ -55,13 +55,18 @@ export class Subscriptions {
   private isScheduled = false;
   private stopTimer: () => void = () => {};
 
-  constructor(history: ChangeBuffer, clock: Clock, turn: TurnEnd) {
-    this.history = history;
+  constructor(changeBuffer: ChangeBuffer, clock: Clock, turn: TurnEnd) {
+    this.changeBuffer = changeBuffer;
     this.clock = clock;
     this.turn = turn;
-    this.aclFilter = new ChangeAclFilter(history);
-    const record = history.newView();
-    this.shared = { history, aclFilter: this.aclFilter, record, pages: new ChangePageWriter() };
+    this.aclFilter = new ChangeAclFilter(changeBuffer);
+    const record = changeBuffer.newView();
+    this.shared = {
+      changeBuffer,
+      aclFilter: this.aclFilter,
+      record,
+      pages: new ChangePageWriter(),
+    };
   }
 
   countOf(subscriber: Subscriber): number {
@@ -79,13 +84,13 @@ export class Subscriptions {
 
   /** Starts after a position, or with a listing if that is null. A page reports any refusal. */
   subscribe(options: SubscriptionOptions, from: StreamPosition | null): void {
-    const { history } = this;
-    const { tree } = history.state;
+    const { changeBuffer } = this;
+    const { tree } = changeBuffer.state;
     const { subscriber, id, scope } = options;
     this.cancel(subscriber, id);
     const walk =
-      from === null ? new ResumableTreeWalk(tree, history.bookmarks, scope.topIn(tree)) : null;
-    const at = from === null ? history.end : history.locate(from);
+      from === null ? new ResumableTreeWalk(tree, changeBuffer.bookmarks, scope.topIn(tree)) : null;
+    const at = from === null ? changeBuffer.end : changeBuffer.locate(from);
     const subscription = new Subscription(this.shared, options, at, walk);
     if (at < 0) subscription.fail(at);
     else if (subscription.isDenied) subscription.fail(Err.noAuth);
@@ -125,7 +130,7 @@ export class Subscriptions {
     for (const subscription of this.ready) {
       if (this.budgetBytes <= 0) break;
       this.ready.delete(subscription);
-      if (subscription.cursor < this.history.start) this.endOverrun(subscription);
+      if (subscription.cursor < this.changeBuffer.start) this.endOverrun(subscription);
       else if (subscription.isDenied) this.end(subscription, Err.noAuth);
       else if (this.maySend(subscription)) {
         this.budgetBytes -= subscription.catchUp(BULK_BYTES_PER_TURN / 4) + TURN_COST_BYTES;
@@ -139,14 +144,14 @@ export class Subscriptions {
 
   /** Live subscriptions leave half of the budget to those that catch up. */
   private deliverNew(): void {
-    const { history, matchedTo } = this;
-    this.matchedTo = history.end;
-    if (matchedTo < history.start) {
+    const { changeBuffer, matchedTo } = this;
+    this.matchedTo = changeBuffer.end;
+    if (matchedTo < changeBuffer.start) {
       for (const one of this.all()) if (one.cursor === LIVE) this.endOverrun(one);
       return;
     }
     const reserved = this.ready.size > 0 ? BULK_BYTES_PER_TURN / 2 : 0;
-    const audiences = this.index.match(history, matchedTo, this.shared.record);
+    const audiences = this.index.match(changeBuffer, matchedTo, this.shared.record);
     for (const { members, addresses } of audiences) {
       for (const subscription of members) {
         if (subscription.cursor !== LIVE) continue;
@@ -221,25 +226,26 @@ export class Subscriptions {
     walk?.abandon();
     this.charge(subscription, -1);
     if (--this.count > 0) return;
-    this.history.onCommit = null;
+    this.changeBuffer.onCommit = null;
     this.stopTimer();
   }
 
   private start(): void {
-    const { history } = this;
-    this.matchedTo = history.end;
-    history.onCommit = () => {
+    const { changeBuffer } = this;
+    this.matchedTo = changeBuffer.end;
+    changeBuffer.onCommit = () => {
       this.schedule();
-      if (history.end - this.matchedTo > history.capacity * UNMATCHED_SHARE) this.deliverNew();
+      if (changeBuffer.end - this.matchedTo > changeBuffer.capacity * UNMATCHED_SHARE)
+        this.deliverNew();
     };
-    let reportedAt = history.end;
+    let reportedAt = changeBuffer.end;
     let checks = 0;
     this.stopTimer = startTask(this.clock, 'changeSubscriptions', () => {
-      const isDue = history.end - reportedAt > history.capacity * PROGRESS_SHARE;
+      const isDue = changeBuffer.end - reportedAt > changeBuffer.capacity * PROGRESS_SHARE;
       if (++checks < PROGRESS_EVERY_CHECKS && !isDue) return;
-      reportedAt = history.end;
+      reportedAt = changeBuffer.end;
       checks = 0;
-      for (const one of this.all()) if (one.reportedZxid < history.zxid) this.enqueue(one);
+      for (const one of this.all()) if (one.reportedZxid < changeBuffer.zxid) this.enqueue(one);
     });
   }
 

@@ -33,7 +33,7 @@ export interface SavedChanges {
   /** The last slot that it covers. */
   readonly slot: number;
   /** Call it when the state is at `slot`. It loads nothing if the file is from another log. */
-  loadInto(history: ChangeBuffer, applied: Anchor): void;
+  loadInto(changeBuffer: ChangeBuffer, applied: Anchor): void;
 }
 
 /**
@@ -42,20 +42,20 @@ export interface SavedChanges {
  */
 export async function saveChangeFile(
   place: ChangeFilePlace,
-  history: ChangeBuffer,
+  changeBuffer: ChangeBuffer,
   applied: Anchor,
   bytesMax: number,
 ): Promise<void> {
   const { disk, checksums, logger } = place;
-  const oldest = history.oldestWithin(bytesMax);
+  const oldest = changeBuffer.oldestWithin(bytesMax);
   const header = new Writer();
   header.i32(0);
   header.i32(VERSION);
   header.i64(applied.slot);
-  header.buffer(identityOf(place, history, applied));
+  header.buffer(identityOf(place, changeBuffer, applied));
   header.i64(oldest.zxid);
   header.i32(oldest.check);
-  const records = history.save(oldest.at).filter((part) => part.length > 0);
+  const records = changeBuffer.save(oldest.at).filter((part) => part.length > 0);
   let crc = checksums.crc32(header.bytes, CRC_BYTES, header.at, 0);
   for (const part of records) crc = checksums.crc32(part, 0, part.length, crc);
   header.patchI32(0, crc | 0);
@@ -101,10 +101,10 @@ export async function readChangeFile(place: ChangeFilePlace): Promise<SavedChang
   const slot = reader.i64();
   const identity = reader.buffer() ?? bytes;
   const oldest = { zxid: reader.i64(), check: reader.i32() };
-  const loadInto = (history: ChangeBuffer, applied: Anchor): void => {
-    const own = identityOf(place, history, applied);
+  const loadInto = (changeBuffer: ChangeBuffer, applied: Anchor): void => {
+    const own = identityOf(place, changeBuffer, applied);
     if (sameBytes(own, identity)) {
-      history.load(oldest, bytes.subarray(reader.at));
+      changeBuffer.load(oldest, bytes.subarray(reader.at));
     } else ignore('the file belongs to another log');
   };
   return { slot, loadInto };
@@ -113,13 +113,13 @@ export async function readChangeFile(place: ChangeFilePlace): Promise<SavedChang
 /** A rescue keeps the slot and its hash, but changes the cluster id and the zxid. */
 function identityOf(
   { clusterId }: ChangeFilePlace,
-  history: ChangeBuffer,
+  changeBuffer: ChangeBuffer,
   { hash }: Anchor,
 ): Uint8Array {
   const writer = new Writer();
   writer.raw(clusterId);
   writer.raw(hash);
-  writer.i64(history.state.zxid);
+  writer.i64(changeBuffer.state.zxid);
   return writer.written();
 }
 

@@ -23,7 +23,7 @@ import { SnapshotLoader } from './snapshot-loader.ts';
 export interface Recovered {
   readonly state: State;
   /** Null if none is kept. */
-  readonly history: ChangeBuffer | null;
+  readonly changeBuffer: ChangeBuffer | null;
   readonly hardState: HardState;
   /** Everything up to here has been applied. */
   readonly applied: Anchor;
@@ -58,7 +58,9 @@ export interface RecoverOptions {
   /** Ends recovery with its reason, after the current slice or batch of entries. */
   readonly stopped?: AbortSignal | undefined;
   /** Keeps a change history of this size, which continues the saved one if that fits the log. */
-  readonly history?: { readonly bytes: number; readonly saved: SavedChanges | null } | undefined;
+  readonly changeBuffer?:
+    | { readonly bytes: number; readonly saved: SavedChanges | null }
+    | undefined;
   /** Sees what is replayed. */
   readonly hooks?: ReplicaHooks;
 }
@@ -100,18 +102,18 @@ export async function recover(options: RecoverOptions): Promise<Recovered> {
   const start = { slot: base?.slot ?? 0, hash: base?.hash ?? GENESIS_HASH };
   const snapshotBase = snapshotBaseOf(state, start.slot);
   options.hooks?.onRecovering(start.slot, start.hash);
-  const history =
-    options.history === undefined ? null : new ChangeBuffer(state, options.history.bytes);
-  state.observe(history);
-  const saved = options.history?.saved;
+  const changeBuffer =
+    options.changeBuffer === undefined ? null : new ChangeBuffer(state, options.changeBuffer.bytes);
+  state.observe(changeBuffer);
+  const saved = options.changeBuffer?.saved;
   const reached = (anchor: Anchor): void => {
-    if (history !== null && saved?.slot === anchor.slot) saved.loadInto(history, anchor);
+    if (changeBuffer !== null && saved?.slot === anchor.slot) saved.loadInto(changeBuffer, anchor);
   };
   reached(start);
   const log = await replayDecided(options, state, start, reached);
   return {
     state,
-    history,
+    changeBuffer,
     hardState: withLatest(hardStateOf(options), state),
     ...log,
     snapshotSlot: start.slot,

@@ -30,7 +30,7 @@ import type { Availability } from './roles/availability.ts';
 interface ContextOptions {
   config: ServerConfig;
   replica: Replica;
-  history?: ChangeBuffer | null;
+  changeBuffer?: ChangeBuffer | null;
   secrets: Secrets;
   logger: Logger;
   audit?: AuditLog | undefined;
@@ -55,7 +55,7 @@ interface ContextOptions {
 export function createContext(options: ContextOptions): ServerContext {
   const { config, replica, secrets, localToken, hasDiskSpace, isExhausted, fourLetterWord } =
     options;
-  const { history } = options;
+  const { changeBuffer } = options;
   const { state } = replica;
   const { enforceAuthSchemes } = config;
   const { thresholdBytes } = config.largeRequest;
@@ -92,7 +92,9 @@ export function createContext(options: ContextOptions): ServerContext {
     largeReads: new LargeReadScheduler(replica, memory),
     pool: new OutputPool(config.maxUnreadBytes ?? memory.unreadBytes),
     audit: options.audit ?? null,
-    subscriptions: history ? new Subscriptions(history, replica.clock, replica.turn) : null,
+    subscriptions: changeBuffer
+      ? new Subscriptions(changeBuffer, replica.clock, replica.turn)
+      : null,
     onRequest: null,
     readSampler: null,
     pollPolicy: null,

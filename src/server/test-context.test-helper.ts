@@ -37,9 +37,9 @@ export const THROTTLE_OFF: ConnectionThrottleLimits = {
 };
 
 function observed({ state, clock, turn }: Replica): Subscriptions {
-  const history = new ChangeBuffer(state, 65_536);
-  state.observe(history);
-  return new Subscriptions(history, clock, turn);
+  const changeBuffer = new ChangeBuffer(state, 65_536);
+  state.observe(changeBuffer);
+  return new Subscriptions(changeBuffer, clock, turn);
 }
 
 /** A context with small limits, everything on, and no four-letter word but `ruok`. */

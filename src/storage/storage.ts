@@ -134,13 +134,13 @@ async function openLocked(
 }
 
 /** Neither an offline command nor a server that keeps all its files removes any to make room. */
-function purgesUndoHistory({ history, snapRetainCount }: StorageOptions): boolean {
-  return history !== undefined && snapRetainCount !== Number.POSITIVE_INFINITY;
+function purgesUndoHistory({ undo, snapRetainCount }: StorageOptions): boolean {
+  return undo !== undefined && snapRetainCount !== Number.POSITIVE_INFINITY;
 }
 
 function keepsUndoHistory(options: StorageOptions, volumes: readonly DiskSpace[]): boolean {
   if (!purgesUndoHistory(options)) return false;
-  const bytesMax = options.history?.bytesMax ?? null;
+  const bytesMax = options.undo?.bytesMax ?? null;
   if (bytesMax !== null) return bytesMax > 0;
   // A tenth of a tmpfs can be far more than the memory limit of a container.
   if (volumes.some(({ isInMemory }) => isInMemory)) return false;
@@ -396,7 +396,7 @@ export class Storage {
     this.restorer = new MissingFileRestorer(parts, this.directoryIds, snapshots, log);
     this.retention = new Retention(parts, snapshots, log, this.restorer, this.undoEndSlot);
     this.retention.closeRemoved = async () => this.scrubber?.closeRemoved();
-    if (parts.reclaimer !== null) parts.reclaimer.history = this.retention;
+    if (parts.reclaimer !== null) parts.reclaimer.undoHistory = this.retention;
   }
 
   /** If a newer snapshot was unreadable, reports that error instead of the gap that it causes. */
@@ -468,12 +468,12 @@ export class Storage {
 
   /** The first slot that the log would have without the history. At least `log.firstSlot`. */
   get firstSlotWithoutUndo(): number {
-    return this.retention?.history.nextSlot ?? this.log.firstSlot;
+    return this.retention?.undoHistory.nextSlot ?? this.log.firstSlot;
   }
 
   /** The time of the oldest state that `quoll undo` can read from these files; null if unknown. */
   get undoStartMs(): number | null {
-    return this.retention?.history.startMs ?? null;
+    return this.retention?.undoHistory.startMs ?? null;
   }
 
   /** Null unless the history has been cut below a day. */
@@ -604,7 +604,7 @@ export class Storage {
     bytesPerSecond: number = SCRUB_BYTES_PER_SECOND,
   ): void {
     assert(this.scrubber === null, 'the scrubber is already running');
-    const history = this.retention?.history;
+    const undoHistory = this.retention?.undoHistory;
     this.scrubber = new Scrubber({
       place: this.logPlace(),
       log: this.log,
@@ -614,9 +614,9 @@ export class Storage {
       superblock: this.superblock,
       neededFiles: this.neededFiles,
       bytesPerSecond,
-      isForUndo: (path) => this.parts.reclaimer !== null && history?.has(path) === true,
+      isForUndo: (path) => this.parts.reclaimer !== null && undoHistory?.has(path) === true,
       onCorruption: (corruption) => {
-        history?.noteBroken(corruption.file);
+        undoHistory?.noteBroken(corruption.file);
         onCorruption(corruption);
       },
     });
@@ -624,7 +624,7 @@ export class Storage {
 
   async close(): Promise<void> {
     await this.restorer?.close();
-    if (this.parts.reclaimer !== null) this.parts.reclaimer.history = null;
+    if (this.parts.reclaimer !== null) this.parts.reclaimer.undoHistory = null;
     await this.retention?.stop();
     await this.scrubber?.stop();
     await this.install?.abort();

@@ -96,7 +96,7 @@ export interface StorageOptions {
   /** Snapshots that are kept, at least 2; Infinity keeps them all, and all of the log. */
   readonly snapRetainCount?: number;
   /** Older files that are kept besides, for `quoll undo`. Default: none. */
-  readonly history?: UndoHistoryLimits;
+  readonly undo?: UndoHistoryLimits;
   readonly segmentBytesFirst?: number;
   readonly segmentBytesMax?: number;
   readonly reserveBytes?: number;

@@ -66,7 +66,7 @@ function emitTreeGauges(context: ServerContext, sink: MetricsSink): void {
   const { subscriptions } = context;
   sink.gauge('quoll_subscriptions', subscriptions?.count ?? 0);
   sink.counter('quoll_subscriptions_overrun', subscriptions?.overrun ?? 0);
-  sink.gauge('quoll_history_bytes', subscriptions?.history.usedBytes ?? 0);
+  sink.gauge('quoll_history_bytes', subscriptions?.changeBuffer.usedBytes ?? 0);
   sink.gauge('ephemerals_count', ephemeralsCount(context));
   sink.gauge('approximate_data_size', state.tree.dataBytes);
   sink.gauge('global_sessions', state.sessions.size);

@@ -31,11 +31,11 @@ export class ChangeFileBudget {
     return this.discarded;
   }
 
-  async save(history: ChangeBuffer, applied: Anchor): Promise<void> {
+  async save(changeBuffer: ChangeBuffer, applied: Anchor): Promise<void> {
     const { io, config, storage } = this.options;
     await this.discard();
     const bytesMax = changeFileBytesFor(await storage.spareBytes().catch(() => 0));
     const place = { ...io, dataDir: config.dataDir, clusterId: storage.identity.clusterId };
-    await saveChangeFile(place, history, applied, bytesMax);
+    await saveChangeFile(place, changeBuffer, applied, bytesMax);
   }
 }

@@ -46,7 +46,7 @@ export class DataDirectory {
       forceSync: config.forceSync,
       repair: role.isDynamic,
       snapRetainCount: config.purge ? config.snapRetainCount : Number.POSITIVE_INFINITY,
-      history: { bytesMax: config.undoBytes, keepMs: config.undoMs, times: CONTENT_TIMES },
+      undo: { bytesMax: config.undoBytes, keepMs: config.undoMs, times: CONTENT_TIMES },
       onDiskSpace: (hasDiskSpace) => {
         if (hasDiskSpace) logger.info({}, 'disk space available: accepting writes');
         else logger.error({ directory: config.dataLogDir }, NO_SPACE);
@@ -64,7 +64,7 @@ export class DataDirectory {
     const { historyBytes: bytes, dataDir } = config;
     const place = { ...io, dataDir, clusterId: storage.identity.clusterId };
     const recovered = await recover({
-      history: bytes === 0 ? undefined : { bytes, saved: await readChangeFile(place) },
+      changeBuffer: bytes === 0 ? undefined : { bytes, saved: await readChangeFile(place) },
       storage,
       stopped,
       written,

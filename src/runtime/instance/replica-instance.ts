@@ -224,7 +224,7 @@ export class ReplicaInstance {
     return createContext({
       config,
       replica: this.replica,
-      history: recovered.history,
+      changeBuffer: recovered.changeBuffer,
       secrets: io.secrets,
       logger: io.logger,
       audit: io.audit,
@@ -418,8 +418,8 @@ export class ReplicaInstance {
   private async saveHistory(): Promise<void> {
     const { recovered, hasDiskSpace } = this.options;
     const point = this.snapshotPoint();
-    if (recovered.history === null || point === null || !hasDiskSpace()) return;
-    await this.changeFileBudget.save(recovered.history, point);
+    if (recovered.changeBuffer === null || point === null || !hasDiskSpace()) return;
+    await this.changeFileBudget.save(recovered.changeBuffer, point);
   }
 
   /** Null in the middle of a slot, and if the data directory is gone. */

@@ -37,7 +37,7 @@ export function announceChanges(
   if (to - from !== length || context.subscriptions === null) return false;
   if (!equalBytes(path, from, ANNOUNCEMENT, 0, length)) return false;
   const { writer } = replies;
-  const position = formatPosition(context.subscriptions.history);
+  const position = formatPosition(context.subscriptions.changeBuffer);
   writer.ustring(position);
   writer.raw(STAT);
   writer.patchI32(writer.at - STAT.length + DATA_LENGTH_AT, position.length);

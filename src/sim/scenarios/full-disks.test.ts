@@ -224,7 +224,9 @@ it('the saved change history takes an eighth of a small volume, until a snapshot
   expect(savedBytes).toBeGreaterThan(150_000);
   expect(savedBytes).toBeLessThan(310_000);
   await bench.until(() => server.isServing);
-  expect(server.status?.clients?.context.subscriptions?.history.usedBytes).toBeGreaterThan(150_000);
+  expect(server.status?.clients?.context.subscriptions?.changeBuffer.usedBytes).toBeGreaterThan(
+    150_000,
+  );
   await grow(bench, server, 1);
   server.status?.clients?.controls.requestSnapshot();
   await bench.until(() => !server.disk.paths().includes(HISTORY));

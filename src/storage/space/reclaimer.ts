@@ -25,12 +25,12 @@ export interface Reclaimable {
  */
 export class SpaceReclaimer {
   /** Null unless the log is open. */
-  history: Reclaimable | null = null;
+  undoHistory: Reclaimable | null = null;
 
   /** Runs `work`, which must be repeatable, until it succeeds or no history is left. */
   async retry<T>(work: () => Promise<T>): Promise<T> {
     for (;;) {
-      const removals = this.history?.removals;
+      const removals = this.undoHistory?.removals;
       try {
         return await work();
       } catch (error) {
@@ -40,11 +40,11 @@ export class SpaceReclaimer {
   }
 
   /** True if this call or a concurrent one has freed space, since there were `removals`. */
-  async reclaim(removals: number = this.history?.removals ?? 0): Promise<boolean> {
-    const { history } = this;
-    if (history === null) return false;
-    await history.halve();
-    return history.removals > removals;
+  async reclaim(removals: number = this.undoHistory?.removals ?? 0): Promise<boolean> {
+    const { undoHistory } = this;
+    if (undoHistory === null) return false;
+    await undoHistory.halve();
+    return undoHistory.removals > removals;
   }
 }
 
@@ -76,7 +76,7 @@ export class ReclaimingDisk implements Disk {
 
   async space(directory: string): Promise<DiskSpace> {
     const volume = this.volumeOf(directory);
-    const bytes = volume === null ? 0 : (this.reclaimer.history?.bytesOnVolumes[volume] ?? 0);
+    const bytes = volume === null ? 0 : (this.reclaimer.undoHistory?.bytesOnVolumes[volume] ?? 0);
     const space = await this.disk.space(directory);
     return { ...space, freeBytes: space.freeBytes + bytes };
   }

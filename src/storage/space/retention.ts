@@ -43,7 +43,7 @@ interface Measurement {
 
 /** Keeps snapshots and log within their volumes: purges them, and asks for early snapshots. */
 export class Retention implements Reclaimable {
-  readonly history: UndoHistory;
+  readonly undoHistory: UndoHistory;
   readonly shortfall: UndoShortfallMonitor;
   readonly holds: LogHolds;
   removals = 0;
@@ -81,7 +81,7 @@ export class Retention implements Reclaimable {
     this.wanted = retainCountOf(parts.options);
     this.logBytesMin = parts.options.intervalBytesMin ?? LOG_BYTES_MIN;
     this.lowestReported = this.wanted;
-    this.history = new UndoHistory(parts, snapshots, log, undoEndSlot);
+    this.undoHistory = new UndoHistory(parts, snapshots, log, undoEndSlot);
     this.shortfall = new UndoShortfallMonitor(parts.options, log);
   }
 
@@ -91,7 +91,7 @@ export class Retention implements Reclaimable {
 
   /** Zero on a server without history, whose old files only await the next purge. */
   get undoBytes(): Sizes {
-    return this.parts.reclaimer === null ? NOTHING : this.history.bytes;
+    return this.parts.reclaimer === null ? NOTHING : this.undoHistory.bytes;
   }
 
   get bytesOnVolumes(): Sizes {
@@ -102,7 +102,7 @@ export class Retention implements Reclaimable {
   watch(watcher: SpaceWatcher): void {
     this.watcher = watcher;
     // The first purge must know of a gap, so that it keeps the snapshot after it.
-    this.inTurn(() => this.history.findMissing()).catch(watcher.onFailure);
+    this.inTurn(() => this.undoHistory.findMissing()).catch(watcher.onFailure);
     this.check();
   }
 
@@ -186,11 +186,11 @@ export class Retention implements Reclaimable {
     this.holds.endReleased();
     // The files at these paths may be another server's by now.
     if (this.files.isDetached) return;
-    await this.history.readTimes();
+    await this.undoHistory.readTimes();
     this.scheduleChecks();
     if (this.wanted === Number.POSITIVE_INFINITY) return;
     const measured = await this.update();
-    const count = this.history.retainableCount;
+    const count = this.undoHistory.retainableCount;
     const most = Math.min(this.wanted, count);
     let kept = most;
     while (kept > SNAPSHOTS_KEPT_MIN && !this.canKeep(measured.usage, kept)) kept--;
@@ -199,7 +199,7 @@ export class Retention implements Reclaimable {
       this.parts.options.logger.warn({ kept, snapRetainCount: this.wanted }, KEEPING_FEWER);
     }
     this.holds.fitInto(measured.usage, kept);
-    this.history.retain(kept < most ? kept : this.wanted);
+    this.undoHistory.retain(kept < most ? kept : this.wanted);
     const room = kept < most ? null : this.roomIn(measured);
     await this.reportingCut(measured, room === null, () => this.remove(room));
     await this.update();
@@ -212,8 +212,8 @@ export class Retention implements Reclaimable {
     this.isChecking = true;
     const check = async (): Promise<void> => {
       if (this.files.isDetached) return;
-      await this.history.findMissing();
-      await this.history.readTimes();
+      await this.undoHistory.findMissing();
+      await this.undoHistory.readTimes();
       if (!this.watchesRoom) return;
       // Other checks report a directory that cannot be read.
       const measured = await this.measure().catch(() => null);
@@ -233,7 +233,7 @@ export class Retention implements Reclaimable {
   }
 
   private scheduleChecks(): void {
-    if (this.watcher !== null && (this.watchesRoom || this.history.coveredCount > 0)) {
+    if (this.watcher !== null && (this.watchesRoom || this.undoHistory.coveredCount > 0)) {
       const { clock } = this.parts.options;
       this.stopChecking ??= startTask(clock, 'undoHistory', () => this.checkUndoHistory());
     } else {
@@ -251,11 +251,11 @@ export class Retention implements Reclaimable {
     isOutOfSpace: boolean,
     removal: () => Promise<void>,
   ): Promise<void> {
-    const { history, shortfall } = this;
-    const before = history.extent;
+    const { undoHistory, shortfall } = this;
+    const before = undoHistory.extent;
     await removal();
     if (measured === null || this.parts.reclaimer === null) return;
-    const { startMs } = history;
+    const { startMs } = undoHistory;
     if (before !== null && startMs !== before.startMs)
       shortfall.noteCut(before, measured, isOutOfSpace);
     shortfall.update(startMs, measured);
@@ -269,24 +269,24 @@ export class Retention implements Reclaimable {
   /** Removes history only. */
   private async shorten(room: UndoHistoryRoom | null): Promise<void> {
     const { files } = this;
-    if (sumOf(this.undoBytes) === 0 || (room !== null && this.history.isSettled(room))) return;
+    if (sumOf(this.undoBytes) === 0 || (room !== null && this.undoHistory.isSettled(room))) return;
     if (!files.isDetached && (await files.areDirectoriesInPlace())) await this.remove(room);
   }
 
   /** Removes what is neither retained nor part of a history that fits into `room`. */
   private async remove(room: UndoHistoryRoom | null): Promise<void> {
-    const { history, snapshots, log } = this;
+    const { undoHistory, snapshots, log } = this;
     const { plainDisk, paths } = this.parts;
     const oldest = log.segments[0];
     const before = snapshots.list();
-    const slots = room === null ? [] : history.plan(room);
-    await purge(plainDisk, paths.snapshots, snapshots, log, history.retainedCount, slots);
+    const slots = room === null ? [] : undoHistory.plan(room);
+    await purge(plainDisk, paths.snapshots, snapshots, log, undoHistory.retainedCount, slots);
     if (log.segments[0] !== oldest || before.some((info) => !snapshots.list().includes(info))) {
       await this.closeRemoved();
       this.removals++;
     }
     // Their index would take memory in proportion to the history, and is seldom used.
-    for (const { marks } of history.oldSegments) marks.length = 0;
+    for (const { marks } of undoHistory.oldSegments) marks.length = 0;
     this.scheduleChecks();
   }
 
@@ -295,7 +295,7 @@ export class Retention implements Reclaimable {
     const { options, reclaimer } = this.parts;
     if (reclaimer === null || !this.log.hasDiskSpace) return null;
     const snapshotBytes = this.snapshots.list().at(-1)?.bytes ?? 0;
-    return undoRoomFor(usage, volumes, snapshotBytes, options.history?.bytesMax ?? null);
+    return undoRoomFor(usage, volumes, snapshotBytes, options.undo?.bytesMax ?? null);
   }
 
   private canKeep(usage: DiskUsage, count: number): boolean {
@@ -317,7 +317,7 @@ export class Retention implements Reclaimable {
     const [data, log] = await Promise.all([disk.space(paths.snapshots), disk.space(paths.log)]);
     const isShared = data.device === log.device;
     const { undoBytes, snapshots } = this;
-    const history = onVolumes(undoBytes, isShared);
+    const undoHistory = onVolumes(undoBytes, isShared);
     // A full quota does not show in the free space of the file system.
     const { hasDiskSpace } = this.log;
     const usage = {
@@ -326,13 +326,14 @@ export class Retention implements Reclaimable {
         log: bytesOf(this.log.segments) - undoBytes.log,
       },
       free: {
-        snapshots: data.freeBytes + history.snapshots,
-        log: (hasDiskSpace ? log.freeBytes : 0) + history.log,
+        snapshots: data.freeBytes + undoHistory.snapshots,
+        log: (hasDiskSpace ? log.freeBytes : 0) + undoHistory.log,
       },
       isShared,
     };
     const spare = data.freeBytes - missingBytes;
-    const spareBytes = (isShared && !hasDiskSpace ? Math.min(spare, 0) : spare) + history.snapshots;
+    const spareBytes =
+      (isShared && !hasDiskSpace ? Math.min(spare, 0) : spare) + undoHistory.snapshots;
     return { usage, spareBytes, volumes: { snapshots: data.totalBytes, log: log.totalBytes } };
   }
 }

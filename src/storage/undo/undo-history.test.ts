@@ -48,7 +48,7 @@ async function start(
   const shortfalls: unknown[] = [];
   const recovered = await recover(disk, {
     clock,
-    history: { bytesMax, keepMs: 24 * HOUR_MS, times: TIMES },
+    undo: { bytesMax, keepMs: 24 * HOUR_MS, times: TIMES },
     logger: {
       ...silentLogger,
       warn: (fields, message) => {
@@ -150,8 +150,8 @@ describe('the history', () => {
         if (operation === 'open' && path.endsWith('.qlog')) opened.push(path);
         return null;
       };
-      const history = { bytesMax: null, keepMs: HOUR_MS, times: TIMES };
-      const { storage } = await recover(before.disk, { history });
+      const undo = { bytesMax: null, keepMs: HOUR_MS, times: TIMES };
+      const { storage } = await recover(before.disk, { undo });
       operations.push(opened.length);
       await storage.close();
       const after = await start(before.disk);

@@ -143,7 +143,7 @@ export class UndoHistory {
 
   /** Reads the times that are not known yet. An unreadable file is left to the scrubber. */
   async readTimes(): Promise<void> {
-    const times = this.parts.options.history?.times;
+    const times = this.parts.options.undo?.times;
     if (times === undefined) return;
     const bases = this.basesFrom(0);
     // A server that keeps all its files may have thousands, and only reports the oldest.
@@ -165,7 +165,7 @@ export class UndoHistory {
   plan(room: UndoHistoryRoom): number[] {
     const { options } = this.parts;
     const all = this.snapshots.list();
-    if (options.history === undefined || all.length < SNAPSHOTS_KEPT_MIN) return [];
+    if (options.undo === undefined || all.length < SNAPSHOTS_KEPT_MIN) return [];
     const { oldSnapshots } = this;
     const old = this.basesFrom(0).filter((info) => info === null || oldSnapshots.includes(info));
     const [afterGap] = this.gapSlot > 0 ? this.basesFrom(this.gapSlot) : [];
@@ -173,8 +173,8 @@ export class UndoHistory {
       points: old.map((info) => ({ ...this.pointOf(info), followsGap: info === afterGap })),
       retained: this.pointOf(all.slice(-this.retainedCount)[0] as SnapshotInfo),
       neededLogBytes: bytesOf(this.log.segments) - bytesOf(this.oldSegments),
-      sinceMs: options.clock.wallMs() - options.history.keepMs,
-      keepMs: options.history.keepMs,
+      sinceMs: options.clock.wallMs() - options.undo.keepMs,
+      keepMs: options.undo.keepMs,
       room,
     }).map(({ slot }) => slot);
   }

@@ -62,7 +62,7 @@ export class UndoShortfallMonitor {
   constructor(options: StorageOptions, log: LogWriter) {
     this.options = options;
     this.log = log;
-    this.bytesMax = options.history?.bytesMax ?? null;
+    this.bytesMax = options.undo?.bytesMax ?? null;
   }
 
   /** The oldest part of the history has been removed. Call `update` next. */

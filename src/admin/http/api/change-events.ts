@@ -89,12 +89,12 @@ async function startOf(
   session: InProcessSession,
   from: StreamPosition | null,
 ): Promise<StreamPosition> {
-  const { history } = subscriptionsOf(session);
-  if (from === null) return { zxid: history.zxid, check: history.check };
+  const { changeBuffer } = subscriptionsOf(session);
+  if (from === null) return { zxid: changeBuffer.zxid, check: changeBuffer.check };
   // The position may come from a server that is ahead of this one.
-  if (from.zxid > history.zxid) await session.call(Op.sync, { path: '/' });
-  const found = history.locate(from);
-  if (found < 0) throw refusal(found, history.oldest.zxid);
+  if (from.zxid > changeBuffer.zxid) await session.call(Op.sync, { path: '/' });
+  const found = changeBuffer.locate(from);
+  if (found < 0) throw refusal(found, changeBuffer.oldest.zxid);
   return from;
 }
 
