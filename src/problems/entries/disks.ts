@@ -153,7 +153,7 @@ export const DISKS: Entries = {
       'If a quorum still serves, replace the member. Otherwise copy the files away, stop all servers, restore the highest zxid into empty directories, and write `myid` again.',
     ],
     clients:
-      'This server opens no session. Connected clients can read, but are disconnected after 7 s if other servers can write.',
+      'This server opens no session. Connected clients can read, but are disconnected after 7 s if other servers can write. A dynamic observer disconnects them only while the ensemble is busy.',
     causes: "The server's files are no longer at their paths.",
     alerts: ['QuollDataDirectoryLost'],
     logs: [
