@@ -8,10 +8,11 @@ run() { exec /usr/bin/env -u quoll_locale ${quoll_locale:+"LC_ALL=$quoll_locale"
 [[ $QUOLL_IMAGE != drop-in || $EUID != 0 || $2 != serve ]] || run /opt/quoll/docker/entrypoint.sh --as-server "$0" "$@"
 
 # A derived image can start the server without entrypoint.sh.
-[[ $2 != serve || ! -f $3 || ! -r $3 ]] || (
+[[ $2 != serve ]] || (
   source "${0%/*}/variables.sh"
   source "${0%/*}/volumes.sh"
-  refuse_misplaced_link "$(configured_value dataDir <"$3")"
+  [[ -z $(misplaced_links) ]] ||
+    refuse_misplaced_link "$(served_directory dataDir --data-dir "${@:3}")" "$(served_directory dataLogDir --data-log-dir "${@:3}")"
 ) || exit
 
 # SIGUSR1 would open the debugger. The flag blocks that signal, which `quoll lock` must forward.

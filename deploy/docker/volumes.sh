@@ -22,7 +22,7 @@ use_volume() {
   [[ -d $1 && $ZOO_DATA_DIR == /data && ! -f /data/myid ]] || return 0
   # A dynamic observer has no myid.
   [[ ! -d /data/quoll || -d $2/quoll ]] || return 0
-  refuse_misplaced_link "$2"
+  refuse_misplaced_link "$2" "$3"
   has_files "$2" || has_files "$3" || is_mounted "$2" || is_mounted "$3" || return 0
   ZOO_DATA_DIR=$2
   [[ $ZOO_DATA_LOG_DIR == /datalog && ! -d /datalog/version-2 ]] || return 0
@@ -34,18 +34,45 @@ use_volume() {
   fi
 }
 
-# refuse_misplaced_link DATA_DIR: images up to 0.8.0 lack the other images' directories, so a derived
-# image could create one with "ln -s". That command now puts its link inside the directory.
+# Images up to 0.8.0 lack the other images' directories, so a derived image could create one with
+# "ln -s". That command now puts its link inside the directory, under the name of its target.
+misplaced_links() {
+  local link directories=(/bitnami{,/zookeeper{,/data}} /var/lib/zookeeper{,/data,/log})
+  while IFS= read -r link; do
+    [[ " ${directories[*]} " != *" $link "* && $(basename -- "$(readlink -- "$link")") == "${link##*/}" ]] || continue
+    echo "$link"
+  done < <(find "${directories[@]}" -mindepth 1 -maxdepth 1 -type l -xtype d 2>/dev/null)
+}
+
+# refuse_misplaced_link DIRECTORY...: fails if such a link was meant to put one of them on a volume,
+# or to lead to data.
 refuse_misplaced_link() {
-  local top found
-  [[ ! -d $1/quoll && $1/ =~ ^(/bitnami|/var/lib/zookeeper)/ ]] && ! is_mounted "$1" || return 0
-  top=${BASH_REMATCH[1]}
-  found=$(find -L "$top" -maxdepth 5 -path '*/quoll/snapshots' -print -quit 2>/dev/null) || true
-  # Only behind a link, because ZooKeeper's files may also be mounted here for an import.
-  [[ -n $found || -d $1/version-2 ]] || found=$(find "$top" -maxdepth 3 -type l -exec \
-    find -L {} -maxdepth 4 -path '*/version-2/snapshot.*' -print -quit \; 2>/dev/null | head -n 1) || true
-  [[ -z $found ]] ||
-    fail "found data in ${found%/*/*} instead of $1; correct the mount, or remove the image's directory before you create a link in its place"
+  local link path meant
+  while IFS= read -r link; do
+    for path; do
+      path=$(realpath -sm -- "${path:-/}")
+      [[ $path/ == "${link%/*}"/* && ! -d $path/quoll && ! -d $path/version-2 ]] && ! is_mounted "$path" || continue
+      meant=$link${path#"${link%/*}"}
+      [[ -d $meant/quoll || -d $meant/version-2 ]] || is_mounted "$link" || continue
+      fail "the link $link is inside the image's directory, so $path does not lead to $(readlink -m -- "$meant"); remove ${link%/*} before you create a link in its place"
+    done
+  done < <(misplaced_links)
+}
+
+# served_directory KEY FLAG ARGUMENT...: prints the directory that "quoll serve ARGUMENT..." uses.
+served_directory() {
+  local word previous='' in_flag='' in_file=''
+  for word in "${@:3}"; do
+    if [[ $previous == "$2" ]]; then
+      in_flag=$word
+    elif [[ $word == "$2="* || $word == "-D$1="* || ($previous == -D && $word == "$1="*) ]]; then
+      in_flag=${word#*=}
+    elif [[ -z $in_file && -f $word && -r $word ]]; then
+      in_file=$(configured_value "$1" <"$word")
+    fi
+    previous=$word
+  done
+  echo "${in_flag:-$in_file}"
 }
 
 # Prints the last value of a key in the zoo.cfg on standard input.

@@ -102,7 +102,7 @@ test('a link that no longer replaces a directory does not lead to an empty tree'
   await service.up(SERVES);
   await service.down();
   service.image = await derive(IMAGE, link);
-  await service.up(/error: found data in \/var\/lib\/zookeeper\/mnt\/data/);
+  await service.up(/error: the link \/var\/lib\/zookeeper\/mnt is inside/);
 });
 
 test('client containers connect, also with the variables of a link', async () => {

@@ -122,7 +122,10 @@ export async function misplacedLink() {
   const home = '/var/lib/zookeeper';
   for (const [link, stored, env, entry = 'quoll/snapshots'] of [
     [home, 'data', { ZOOKEEPER_CLIENT_PORT: '2181' }],
-    [home, 'data', { ZOOKEEPER_CLIENT_PORT: '2181' }, 'version-2/snapshot.1'],
+    [home, 'data', { ZOOKEEPER_CLIENT_PORT: '2181' }, 'version-2/log.1'],
+    [home, '.', { ZOOKEEPER_CLIENT_PORT: '2181' }, '.'],
+    [`${home}/data`, '.', { ZOOKEEPER_CLIENT_PORT: '2181' }],
+    [`${home}/log`, '.', { ZOO_DATA_LOG_DIR: `${home}/log` }, '.'],
     [home, 'data', { ZOO_CFG_EXTRA: `dataDir=${home}/data` }],
     [home, '.', { ZOO_DATA_DIR: home }],
     ['/bitnami', 'zookeeper/data', { ZOO_DATA_DIR: '/bitnami/zookeeper/data' }],
@@ -132,16 +135,38 @@ export async function misplacedLink() {
         ln -s /mnt ${link}; entrypoint.sh zkServer.sh start-foreground`;
       return inImage(script, { ...env, QUOLL_IMAGE: 'default' });
     };
-    await assert.rejects(start(''), { code: 2, stderr: new RegExp(`found data in ${link}/mnt`) });
+    await assert.rejects(start(''), { code: 2, stderr: new RegExp(`the link ${link}/mnt is`) });
     assert.equal(await start(`rm -r ${link}`), 'serve as 0');
   }
-  const withoutEntryPoint = (change) => {
-    const script = `volume /mnt; mkdir -p /mnt/data/quoll/snapshots; ${change}
-      ln -s /mnt ${home}; echo dataDir=${home}/data >/conf/zoo.cfg; quoll serve /conf/zoo.cfg`;
+}
+
+export async function misplacedLinkWithoutEntryPoint() {
+  const home = '/var/lib/zookeeper';
+  const serve = (setUp, args) => {
+    const script = `${setUp}; echo dataDir=${home}/data >/conf/zoo.cfg; cd ${home}; quoll serve ${args}`;
     return inImage(script, { QUOLL_IMAGE: 'default' });
   };
-  await assert.rejects(withoutEntryPoint(''), { code: 2, stderr: /found data in/ });
-  assert.equal(await withoutEntryPoint(`rm -r ${home}`), 'serve as 0');
+  const linked = `volume /mnt; ln -s /mnt ${home}`;
+  const copied = `mkdir -p /copy/data/quoll; ln -s /copy ${home}`;
+  for (const [setUp, args] of [
+    [linked, '/conf/zoo.cfg'],
+    [linked, '--client-port 2181 /conf/zoo.cfg'],
+    [linked, `--data-dir ${home}/data`],
+    [linked, '--data-dir=data'],
+    [linked, `-DdataDir=${home}/data -DmaxCnxns=9`],
+    [linked, `-D dataDir=${home}/data`],
+    [copied, '/conf/zoo.cfg'],
+  ])
+    await assert.rejects(serve(setUp, args), { code: 2, stderr: /the link \S+ is inside/ }, args);
+  for (const [setUp, args] of [
+    [`rm -r ${home}; ${linked}`, '/conf/zoo.cfg'],
+    [linked, '/conf/zoo.cfg --data-dir /data'],
+    [`mkdir -p ${home}/1/quoll/snapshots`, `--data-dir ${home}/2`],
+    [`volume /mnt; mkdir /mnt/log; rmdir ${home}/log; ln -s /mnt/log ${home}/log`, '/conf/zoo.cfg'],
+    [`volume /mnt; echo 1 >/mnt/myid; ln -s /mnt/myid ${home}/data`, '/conf/zoo.cfg'],
+    [`volume /mnt; ln -s /mnt ${home}/conf`, '/conf/zoo.cfg'],
+  ])
+    assert.equal(await serve(setUp, args), 'serve as 0', setUp);
 }
 
 export async function movedData() {
