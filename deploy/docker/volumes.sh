@@ -22,7 +22,8 @@ use_volume() {
   [[ -d $1 && $ZOO_DATA_DIR == /data && ! -f /data/myid ]] || return 0
   # A dynamic observer has no myid.
   [[ ! -d /data/quoll || -d $2/quoll ]] || return 0
-  refuse_misplaced_link "$2" "$3"
+  refuse_misplaced_link "$2"
+  ! has_files "$3" || refuse_misplaced_link "$3"
   has_files "$2" || has_files "$3" || is_mounted "$2" || is_mounted "$3" || return 0
   ZOO_DATA_DIR=$2
   [[ $ZOO_DATA_LOG_DIR == /datalog && ! -d /datalog/version-2 ]] || return 0
@@ -41,20 +42,26 @@ misplaced_links() {
   while IFS= read -r link; do
     [[ " ${directories[*]} " != *" $link "* && $(basename -- "$(readlink -- "$link")") == "${link##*/}" ]] || continue
     echo "$link"
-  done < <(find "${directories[@]}" -mindepth 1 -maxdepth 1 -type l -xtype d 2>/dev/null)
+  done < <(find "${directories[@]}" -mindepth 1 -maxdepth 1 -type l 2>/dev/null)
 }
 
 # refuse_misplaced_link DIRECTORY...: fails if such a link was meant to put one of them on a volume,
 # or to lead to data.
 refuse_misplaced_link() {
-  local link path meant
+  local link directory target path meant
   while IFS= read -r link; do
+    directory=${link%/*}
+    target=$(readlink -- "$link")
+    [[ $target == /* ]] || target=${directory%/*}/$target
+    [[ -d $target ]] || continue
     for path; do
       path=$(realpath -sm -- "${path:-/}")
-      [[ $path/ == "${link%/*}"/* && ! -d $path/quoll && ! -d $path/version-2 ]] && ! is_mounted "$path" || continue
-      meant=$link${path#"${link%/*}"}
-      [[ -d $meant/quoll || -d $meant/version-2 ]] || is_mounted "$link" || continue
-      fail "the link $link is inside the image's directory, so $path does not lead to $(readlink -m -- "$meant"); remove ${link%/*} before you create a link in its place"
+      [[ $path/ == "$directory"/* ]] && ! is_mounted "$path" || continue
+      # The link itself can have the name quoll.
+      [[ -d $path/quoll/quoll || (! -d $path/quoll && ! -d $path/version-2) ]] || continue
+      meant=$(readlink -m -- "$target${path#"$directory"}")
+      [[ -d $meant/quoll || -d $meant/version-2 ]] || is_mounted "$meant" || continue
+      fail "the link $link is inside the image's directory, so $path does not lead to $meant; remove $directory from the image before you create a link in its place, or rename a link that belongs inside it"
     done
   done < <(misplaced_links)
 }

@@ -138,6 +138,14 @@ export async function misplacedLink() {
     await assert.rejects(start(''), { code: 2, stderr: new RegExp(`the link ${link}/mnt is`) });
     assert.equal(await start(`rm -r ${link}`), 'serve as 0');
   }
+  const linked = `volume /mnt; ln -s /mnt ${home}`;
+  const confluent = { ZOOKEEPER_CLIENT_PORT: '2181', QUOLL_IMAGE: 'default' };
+  const besideTheData = `${linked}; volume ${home}/data; entrypoint.sh zkServer.sh start-foreground`;
+  assert.equal(await inImage(besideTheData, confluent), 'serve as 0');
+  const withoutLauncher = `${linked}; entrypoint.sh node quoll.cjs serve /conf/zoo.cfg`;
+  await assert.rejects(inImage(withoutLauncher, { ZOO_DATA_DIR: home, QUOLL_IMAGE: 'default' }), {
+    code: 2,
+  });
 }
 
 export async function misplacedLinkWithoutEntryPoint() {
@@ -156,6 +164,9 @@ export async function misplacedLinkWithoutEntryPoint() {
     [linked, `-DdataDir=${home}/data -DmaxCnxns=9`],
     [linked, `-D dataDir=${home}/data`],
     [copied, '/conf/zoo.cfg'],
+    [`mkdir /mnt/data; volume /mnt/data; ln -s /mnt ${home}`, '/conf/zoo.cfg'],
+    [`volume /mnt; ln -s ../../mnt ${home}`, '/conf/zoo.cfg'],
+    [`mkdir -p /mnt/quoll/quoll; ln -s /mnt/quoll ${home}/data`, '/conf/zoo.cfg'],
   ])
     await assert.rejects(serve(setUp, args), { code: 2, stderr: /the link \S+ is inside/ }, args);
   for (const [setUp, args] of [
