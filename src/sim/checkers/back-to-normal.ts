@@ -25,6 +25,8 @@ const LASTING: readonly string[] = [
   'sequence-near-end',
   // It counts the elections of the last 15 minutes.
   'frequent-elections',
+  // It reports the requests of the last 5 minutes.
+  'large-request',
   // The workload's policy and znodes stay.
   'tenant-near-limit',
 ];

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { checkBackToNormal } from '../checkers/back-to-normal.ts';
-import { DiskBench } from './disks.test-helper.ts';
+import { CLEAN_AFTER_MS, checkBackToNormal } from '../checkers/back-to-normal.ts';
+import { DiskBench, reasonsOf } from './disks.test-helper.ts';
 
 it('after a leadership transfer, keepalives between the followers raise no timeout', async () => {
   const bench = await DiskBench.formed(3);
@@ -10,4 +10,14 @@ it('after a leadership transfer, keepalives between the followers raise no timeo
   await bench.wait(12);
   expect(bench.leader).not.toBe(leader);
   expect(checkBackToNormal(cluster.servers)).toEqual([]);
+});
+
+it('the report of an oversized request outlasts the clean-up, and ends by itself', async () => {
+  const bench = await DiskBench.formed(1, ['jute.maxbuffer=2000']);
+  await bench.answer(bench.connect(bench.leader).create('/a', 'x'.repeat(3_000)));
+  await bench.wait(CLEAN_AFTER_MS / 1_000);
+  expect(reasonsOf(bench.leader)).toEqual(['large-request']);
+  expect(checkBackToNormal(bench.cluster.servers)).toEqual([]);
+  await bench.wait(180);
+  expect(reasonsOf(bench.leader)).toEqual([]);
 });
