@@ -122,6 +122,7 @@ export async function misplacedLink() {
   const home = '/var/lib/zookeeper';
   for (const [link, stored, env, entry = 'quoll/snapshots'] of [
     [home, 'data', { ZOOKEEPER_CLIENT_PORT: '2181' }],
+    [home, 'data', { ZOOKEEPER_CLIENT_PORT: '2181' }, 'version-2/snapshot.1'],
     [home, 'data', { ZOOKEEPER_CLIENT_PORT: '2181' }, 'version-2/log.1'],
     [home, '.', { ZOOKEEPER_CLIENT_PORT: '2181' }, '.'],
     [`${home}/data`, '.', { ZOOKEEPER_CLIENT_PORT: '2181' }],
