@@ -53,7 +53,8 @@ refuse_misplaced_link() {
     directory=${link%/*}
     target=$(readlink -- "$link")
     [[ $target == /* ]] || target=${directory%/*}/$target
-    [[ -d $target ]] || continue
+    # A new volume can lack the target.
+    [[ -d $target || (! -e $target && $link != */myid) ]] || continue
     for path; do
       path=$(realpath -sm -- "${path:-/}")
       [[ $path/ == "$directory"/* ]] && ! is_mounted "$path" || continue

@@ -167,6 +167,7 @@ export async function misplacedLinkWithoutEntryPoint() {
     [copied, '/conf/zoo.cfg'],
     [`mkdir /mnt/data; volume /mnt/data; ln -s /mnt ${home}`, '/conf/zoo.cfg'],
     [`volume /mnt; ln -s ../../mnt ${home}`, '/conf/zoo.cfg'],
+    [`volume /mnt; ln -s /mnt/missing ${home}`, '/conf/zoo.cfg'],
     [`mkdir -p /mnt/quoll/quoll; ln -s /mnt/quoll ${home}/data`, '/conf/zoo.cfg'],
   ])
     await assert.rejects(serve(setUp, args), { code: 2, stderr: /the link \S+ is inside/ }, args);
@@ -176,6 +177,8 @@ export async function misplacedLinkWithoutEntryPoint() {
     [`mkdir -p ${home}/1/quoll/snapshots`, `--data-dir ${home}/2`],
     [`volume /mnt; mkdir /mnt/log; rmdir ${home}/log; ln -s /mnt/log ${home}/log`, '/conf/zoo.cfg'],
     [`volume /mnt; echo 1 >/mnt/myid; ln -s /mnt/myid ${home}/data`, '/conf/zoo.cfg'],
+    [`volume /mnt; ln -s /mnt/myid ${home}/data`, '/conf/zoo.cfg'],
+    [`ln -s /certs ${home}`, '/conf/zoo.cfg'],
     [`volume /mnt; ln -s /mnt ${home}/conf`, '/conf/zoo.cfg'],
   ])
     assert.equal(await serve(setUp, args), 'serve as 0', setUp);
