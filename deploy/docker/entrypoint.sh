@@ -131,7 +131,9 @@ else
   config=$(print_config)
   ([[ $config != *[Pp]assword=* ]] || umask 077; write_file "$ZOO_CONF_DIR/zoo.cfg" "$config")
 fi
-refuse_misplaced_link "$(configured_value dataDir <"$ZOO_CONF_DIR/zoo.cfg")"
+for key in dataDir dataLogDir; do
+  refuse_misplaced_link "$(configured_value $key <"$ZOO_CONF_DIR/zoo.cfg")"
+done
 [[ -z $jaas ]] || (umask 077; write_file "$ZOO_CONF_DIR/zoo_jaas.conf" "$jaas")
 [[ -n $QUOLL_JOIN || -f $ZOO_DATA_DIR/myid ]] || write_file "$ZOO_DATA_DIR/myid" "$id"
 [[ -n $QUOLL_JOIN || -z $ZOO_MY_ID ]] || check_stored_id "$id_variable" "$id"

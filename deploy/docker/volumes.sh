@@ -16,6 +16,10 @@ has_files() {
   [[ -n $(ls -A -- "$1" 2>/dev/null) ]]
 }
 
+holds_data() {
+  [[ -d $1/quoll || -d $1/version-2 ]]
+}
+
 # use_volume PARENT DATA_DIR LOG_DIR: chooses another image's directories if they are in use.
 # This image has them too, but empty, so files decide first, and mounts second.
 use_volume() {
@@ -23,7 +27,8 @@ use_volume() {
   # A dynamic observer has no myid.
   [[ ! -d /data/quoll || -d $2/quoll ]] || return 0
   refuse_misplaced_link "$2"
-  ! has_files "$3" || refuse_misplaced_link "$3"
+  # A separate log directory is optional, so a link to its parent matters only if it leads to a log.
+  if has_files "$3"; then refuse_misplaced_link "$3"; else refuse_misplaced_link --to-data "$3"; fi
   has_files "$2" || has_files "$3" || is_mounted "$2" || is_mounted "$3" || return 0
   ZOO_DATA_DIR=$2
   [[ $ZOO_DATA_LOG_DIR == /datalog && ! -d /datalog/version-2 ]] || return 0
@@ -45,10 +50,11 @@ misplaced_links() {
   done < <(find "${directories[@]}" -mindepth 1 -maxdepth 1 -type l 2>/dev/null)
 }
 
-# refuse_misplaced_link DIRECTORY...: fails if such a link was meant to put one of them on a volume,
-# or to lead to data.
+# refuse_misplaced_link [--to-data] DIRECTORY...: fails if such a link was meant to lead one of them
+# to data or, without the option, to put it on a volume.
 refuse_misplaced_link() {
-  local link directory target path meant
+  local link directory target path meant is_volume=is_mounted
+  [[ $1 != --to-data ]] || { is_volume=false && shift; }
   while IFS= read -r link; do
     directory=${link%/*}
     target=$(readlink -- "$link")
@@ -59,9 +65,9 @@ refuse_misplaced_link() {
       path=$(realpath -sm -- "${path:-/}")
       [[ $path/ == "$directory"/* ]] && ! is_mounted "$path" || continue
       # The link itself can have the name quoll.
-      [[ -d $path/quoll/quoll || (! -d $path/quoll && ! -d $path/version-2) ]] || continue
+      holds_data "$path/quoll" || ! holds_data "$path" || continue
       meant=$(readlink -m -- "$target${path#"$directory"}")
-      [[ -d $meant/quoll || -d $meant/version-2 ]] || is_mounted "$meant" || continue
+      holds_data "$meant" || $is_volume "$meant" || continue
       fail "the link $link is inside the image's directory, so $path does not lead to $meant; remove $directory from the image before you create a link in its place, or rename a link that belongs inside it"
     done
   done < <(misplaced_links)

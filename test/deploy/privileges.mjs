@@ -143,10 +143,16 @@ export async function misplacedLink() {
   const confluent = { ZOOKEEPER_CLIENT_PORT: '2181', QUOLL_IMAGE: 'default' };
   const besideTheData = `${linked}; volume ${home}/data; entrypoint.sh zkServer.sh start-foreground`;
   assert.equal(await inImage(besideTheData, confluent), 'serve as 0');
+  const refusal = { code: 2, stderr: /the link \S+ is inside/ };
+  for (const log of ['quoll', 'version-2']) {
+    const script = `${linked}; volume ${home}/data; mkdir -p /mnt/log/${log}; ${START}`;
+    await assert.rejects(inImage(script, confluent), refusal, log);
+  }
   const withoutLauncher = `${linked}; entrypoint.sh node quoll.cjs serve /conf/zoo.cfg`;
-  await assert.rejects(inImage(withoutLauncher, { ZOO_DATA_DIR: home, QUOLL_IMAGE: 'default' }), {
-    code: 2,
-  });
+  for (const name of ['ZOO_DATA_DIR', 'ZOO_DATA_LOG_DIR']) {
+    const env = { [name]: home, QUOLL_IMAGE: 'default' };
+    await assert.rejects(inImage(withoutLauncher, env), refusal, name);
+  }
 }
 
 export async function misplacedLinkWithoutEntryPoint() {
@@ -169,6 +175,7 @@ export async function misplacedLinkWithoutEntryPoint() {
     [`volume /mnt; ln -s ../../mnt ${home}`, '/conf/zoo.cfg'],
     [`volume /mnt; ln -s /mnt/missing ${home}`, '/conf/zoo.cfg'],
     [`mkdir -p /mnt/quoll/quoll; ln -s /mnt/quoll ${home}/data`, '/conf/zoo.cfg'],
+    [`mkdir -p /mnt/quoll/version-2; ln -s /mnt/quoll ${home}/data`, '/conf/zoo.cfg'],
   ])
     await assert.rejects(serve(setUp, args), { code: 2, stderr: /the link \S+ is inside/ }, args);
   for (const [setUp, args] of [
