@@ -27,8 +27,10 @@ use_volume() {
   # A dynamic observer has no myid.
   [[ ! -d /data/quoll || -d $2/quoll ]] || return 0
   refuse_misplaced_link "$2"
-  # A separate log directory is optional, so a link to its parent matters only if it leads to a log.
-  if has_files "$3"; then refuse_misplaced_link "$3"; else refuse_misplaced_link --to-data "$3"; fi
+  if [[ $ZOO_DATA_LOG_DIR == /datalog ]]; then
+    # A separate log directory is optional, so a link to its parent matters only if it leads to a log.
+    if has_files "$3"; then refuse_misplaced_link "$3"; else refuse_misplaced_link --to-data "$3"; fi
+  fi
   has_files "$2" || has_files "$3" || is_mounted "$2" || is_mounted "$3" || return 0
   ZOO_DATA_DIR=$2
   [[ $ZOO_DATA_LOG_DIR == /datalog && ! -d /datalog/version-2 ]] || return 0
@@ -59,15 +61,22 @@ refuse_misplaced_link() {
     directory=${link%/*}
     target=$(readlink -- "$link")
     [[ $target == /* ]] || target=${directory%/*}/$target
+    # "ln -sr" writes a target that is relative to the link's actual place.
+    [[ -e $target || ! -e $link ]] || target=$link
     # A new volume can lack the target.
     [[ -d $target || (! -e $target && $link != */myid) ]] || continue
     for path; do
       path=$(realpath -sm -- "${path:-/}")
-      [[ $path/ == "$directory"/* ]] && ! is_mounted "$path" || continue
-      # The link itself can have the name quoll.
-      holds_data "$path/quoll" || ! holds_data "$path" || continue
+      [[ $path/ == "$directory"/* ]] || continue
+      # A link with such a name belongs here, unless its target is a whole data directory.
+      [[ $link != "$path"/@(quoll|version-2) ]] || holds_data "$link" || continue
       meant=$(readlink -m -- "$target${path#"$directory"}")
-      holds_data "$meant" || $is_volume "$meant" || continue
+      if is_mounted "$path"; then
+        # Docker copies the link into a new volume.
+        holds_data "$meant" && ! holds_data "$path" || continue
+      else
+        holds_data "$meant" || $is_volume "$meant" || continue
+      fi
       fail "the link $link is inside the image's directory, so $path does not lead to $meant; remove $directory from the image before you create a link in its place, or rename a link that belongs inside it"
     done
   done < <(misplaced_links)

@@ -147,6 +147,11 @@ export async function misplacedLink() {
   for (const log of ['quoll', 'version-2']) {
     const script = `${linked}; volume ${home}/data; mkdir -p /mnt/log/${log}; ${START}`;
     await assert.rejects(inImage(script, confluent), refusal, log);
+    const named = { ...confluent, ZOO_DATA_LOG_DIR: '/mnt/log' };
+    assert.equal(
+      await inImage(`${script}; grep ^dataLogDir /conf/zoo.cfg`, named),
+      'dataLogDir=/mnt/log',
+    );
   }
   const withoutLauncher = `${linked}; entrypoint.sh node quoll.cjs serve /conf/zoo.cfg`;
   for (const name of ['ZOO_DATA_DIR', 'ZOO_DATA_LOG_DIR']) {
@@ -174,6 +179,9 @@ export async function misplacedLinkWithoutEntryPoint() {
     [`mkdir /mnt/data; volume /mnt/data; ln -s /mnt ${home}`, '/conf/zoo.cfg'],
     [`volume /mnt; ln -s ../../mnt ${home}`, '/conf/zoo.cfg'],
     [`volume /mnt; ln -s /mnt/missing ${home}`, '/conf/zoo.cfg'],
+    [`${linked}; mkdir ${home}/data/version-2`, '/conf/zoo.cfg'],
+    [`volume ${home}; mkdir -p ${home}/data /mnt/data/quoll; ln -s /mnt ${home}`, '/conf/zoo.cfg'],
+    [`mkdir -p /var/lib/zk/data/quoll; ln -sr /var/lib/zk ${home}`, '/conf/zoo.cfg'],
     [`mkdir -p /mnt/quoll/quoll; ln -s /mnt/quoll ${home}/data`, '/conf/zoo.cfg'],
     [`mkdir -p /mnt/quoll/version-2; ln -s /mnt/quoll ${home}/data`, '/conf/zoo.cfg'],
   ])
@@ -185,6 +193,8 @@ export async function misplacedLinkWithoutEntryPoint() {
     [`volume /mnt; mkdir /mnt/log; rmdir ${home}/log; ln -s /mnt/log ${home}/log`, '/conf/zoo.cfg'],
     [`volume /mnt; echo 1 >/mnt/myid; ln -s /mnt/myid ${home}/data`, '/conf/zoo.cfg'],
     [`volume /mnt; ln -s /mnt/myid ${home}/data`, '/conf/zoo.cfg'],
+    [`volume /mnt; mkdir -p /mnt/quoll/snapshots; ln -s /mnt/quoll ${home}/data`, '/conf/zoo.cfg'],
+    [`volume ${home}; mkdir -p {${home},/mnt}/data/quoll; ln -s /mnt ${home}`, '/conf/zoo.cfg'],
     [`ln -s /certs ${home}`, '/conf/zoo.cfg'],
     [`volume /mnt; ln -s /mnt ${home}/conf`, '/conf/zoo.cfg'],
   ])
