@@ -2,7 +2,7 @@
 // It needs root, iproute2, nftables and Python.
 // Usage: node bench/sites.mjs [--systems quoll,zookeeper] [--layouts three,five,observers]
 //                             [--round-trip MS] [--samples N] [--failovers N]
-//                             [--root BUILT_CHECKOUT]
+//                             [--ensembles N] [--root BUILT_CHECKOUT]
 import '../test/lib/faults/private-network.mjs';
 import { parseArgs } from 'node:util';
 import { projectRoot } from '../test/lib/builds.mjs';
@@ -21,12 +21,14 @@ const { values: options } = parseArgs({
     'round-trip': { type: 'string', default: '150' },
     samples: { type: 'string', default: '5' },
     failovers: { type: 'string', default: '3' },
+    ensembles: { type: 'string', default: '7' },
     root: { type: 'string', default: projectRoot },
   },
 });
 const roundTripMs = countOf('round-trip');
 const samples = countOf('samples');
 const failovers = countOf('failovers');
+const ensembleCount = countOf('ensembles');
 const layouts = listOption(options, 'layouts', Object.keys(LAYOUTS));
 const systems = listOption(options, 'systems', ['quoll', 'zookeeper']);
 const figures = {};
@@ -38,7 +40,7 @@ function countOf(name) {
 
 function report(name, unit, side, values) {
   figures[name] ??= { unit, sides: {} };
-  figures[name].sides[side] = values;
+  figures[name].sides[side] = [...(figures[name].sides[side] ?? []), ...values];
   process.stdout.write(`${name}, ${side}: ${formatValue(median(values), unit)}\n`);
 }
 
@@ -75,5 +77,9 @@ async function measure(layout) {
   for (const ensemble of ensembles) ensemble.removeFiles();
 }
 
-for (const name of layouts) await measure(LAYOUTS[name]);
+for (const name of layouts) {
+  // The observers' links are random, and decide how many copies of a write travel between the sites.
+  const count = LAYOUTS[name].observers > 0 ? ensembleCount : 1;
+  for (let i = 0; i < count; i++) await measure(LAYOUTS[name]);
+}
 for (const [name, { unit, sides }] of Object.entries(figures)) record(name, unit, sides);

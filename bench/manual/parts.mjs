@@ -109,10 +109,10 @@ export const PARTS = {
   },
   sites: {
     ...script(
-      3,
+      8,
       `sites.mjs --round-trip ${ROUND_TRIP_MS}`,
-      '--samples 5 --failovers 3',
-      '--samples 1 --failovers 1',
+      '--samples 5 --failovers 3 --ensembles 7',
+      '--samples 1 --failovers 1 --ensembles 1',
     ),
     isSeparate: true,
   },
