@@ -24,7 +24,7 @@ export const headlineNote = (results) =>
 export const shaNote = ({ loads }) =>
   loads.machine.hasShaNi
     ? ''
-    : 'This CPU has no SHA instructions to hide, so that row shows only noise.';
+    : 'This CPU has no SHA instructions, so the row without them differs only by noise.';
 
 export function applicationsNote(results) {
   const [timed, counted] = [results.applications, results['application-bytes']].map(
