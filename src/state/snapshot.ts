@@ -10,7 +10,7 @@ import type { TreeSnapshot } from './tree/snapshot.ts';
 export const STATE_MAGIC = 0x514c5354;
 export const FORMAT = 2;
 
-/** How far deletions during a snapshot may take the tree beyond its limit. */
+/** How far the old values that a snapshot retains may take the tree beyond its limit. */
 const EXCESS_SHARE_MAX = 1 / 16;
 const EXCESS_BYTES_MIN = 4_194_304;
 /** What a snapshot retains for a deleted znode, at most. `bytesUsed` counts only the saved row. */
@@ -37,6 +37,7 @@ export class SnapshotAbandonedError extends Error {
  * ```
  */
 export class StateSnapshot {
+  readonly treeBytesAtStart: number;
   private head: Uint8Array | null;
   private sections: Uint8Array[];
   private readonly acls: readonly AclUse[];
@@ -51,6 +52,7 @@ export class StateSnapshot {
   constructor(c: ApplyContext, slot: number) {
     this.context = c;
     this.peakCount = c.tree.count;
+    this.treeBytesAtStart = c.tree.bytesUsed;
     this.sections = c.sections.capture();
     this.acls = c.acls.capture();
     this.sessions = c.sessions.beginSnapshot();
@@ -104,7 +106,7 @@ export class StateSnapshot {
     const { tree } = this.context;
     this.peakCount = Math.max(this.peakCount, tree.count);
     const deleted = this.peakCount - tree.count;
-    const excessMax = Math.max(tree.maxBytes * EXCESS_SHARE_MAX, EXCESS_BYTES_MIN);
+    const excessMax = excessBytesMax(tree.maxBytes);
     if (deleted * (SAVED_ROW_BYTES + DEFERRED_FREE_BYTES) <= excessMax) return;
     if (tree.bytesUsed + deleted * DEFERRED_FREE_BYTES <= tree.maxBytes + excessMax) return;
     // The writer may have taken the tree's last slice, and then nothing is retained.
@@ -123,6 +125,20 @@ export class StateSnapshot {
     }
     return writer.written();
   }
+}
+
+function excessBytesMax(treeBytesMax: number): number {
+  return Math.max(treeBytesMax * EXCESS_SHARE_MAX, EXCESS_BYTES_MIN);
+}
+
+/**
+ * What the tree may still grow by, with the excess that a snapshot is allowed. It is positive
+ * without a snapshot, even if the tree is beyond its limit, so a wait for it always ends.
+ */
+export function headroomBytes({ tree, snapshot }: ApplyContext): number {
+  const { bytesUsed, maxBytes } = tree;
+  const ownBytes = snapshot !== null && tree.isImaging ? snapshot.treeBytesAtStart : bytesUsed;
+  return Math.max(maxBytes, ownBytes) + excessBytesMax(maxBytes) - bytesUsed;
 }
 
 /** The time of the last command, from a snapshot's first slice. Null for another format. */

@@ -18,7 +18,7 @@ import type { Policy, PreviousPolicy } from './policy/policy.ts';
 import { forEachReapable, type ReapVisitor } from './reap.ts';
 import type { ReconfigPlan } from './reconfig.ts';
 import { SessionTable } from './sessions.ts';
-import { StateSnapshot } from './snapshot.ts';
+import { headroomBytes, StateSnapshot } from './snapshot.ts';
 import { StateReader } from './state-reader.ts';
 import { plantSystemNodes } from './system-nodes.ts';
 import type { Row } from './tree/layout.ts';
@@ -152,6 +152,11 @@ export class State {
   /** Callers then reject writes that need memory. Apply does not, since replicas differ in this. */
   get isFull(): boolean {
     return this.bytesUsed >= this.tree.maxBytes;
+  }
+
+  /** The memory left for waiting commands. Negative while a snapshot retains too much. */
+  get headroomBytes(): number {
+    return headroomBytes(this.context);
   }
 
   /** Reports the effects of all later commands to `effects`, in place of an earlier observer. */

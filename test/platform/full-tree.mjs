@@ -1,5 +1,5 @@
 // Servers with default settings, a memory limit, and a tree at 90 % of its own limit: a follower
-// catches up by snapshot under writes, and a tree is deleted and filled again in another shape.
+// catches up by snapshot or log, and a tree is deleted and filled again in another shape.
 // Usage: node test/platform/full-tree.mjs [--cgroup] [--mib 512] [--only CASE,...]
 import assert from 'node:assert/strict';
 import { parseArgs } from 'node:util';
@@ -87,6 +87,15 @@ class Znodes {
     );
   }
 
+  /** The worst order for a snapshot, which keeps an old value until it has written that value. */
+  overwriteBackwards(rounds) {
+    const { groups } = this;
+    return this.write(
+      'set',
+      Array.from({ length: rounds * groups }, (_, i) => groups - 1 - (i % groups)),
+    );
+  }
+
   overwriteUntil(isDone) {
     return this.write('set', this.#groupsUntil(isDone));
   }
@@ -135,6 +144,28 @@ async function catchUp(t, ensemble, shape, leave) {
   assert.equal(countInLog(follower, 'previous tree is still in memory'), 0);
 }
 
+/** The log replaces every value, and arrives faster than it is applied or a snapshot is written. */
+async function catchUpByLog(t, ensemble, shape) {
+  const leader = ensemble.member(await ensemble.leader());
+  const follower = ensemble.member((await ensemble.followers())[0]);
+  const znodes = new Znodes(leader, shape);
+  await znodes.fill();
+  const rejoin = await stop(ensemble, follower.id);
+  await znodes.overwriteBackwards(2);
+  const zxid = await zxidOf(leader);
+  const snapshots = () => countInLog(follower, 'snapshot written');
+  const snapshotsBefore = snapshots();
+  const beganMs = performance.now();
+  await rejoin();
+  await znodes.overwriteUntil(async () => {
+    assert.equal(follower.process.exit, null, 'the follower has ended');
+    return (await zxidOf(follower).catch(() => 0)) >= zxid && snapshots() > snapshotsBefore;
+  });
+  const tookMs = Math.round(performance.now() - beganMs);
+  t.diagnostic(`catch-up: ${tookMs} ms, peak ${peakMib(follower)} MiB`);
+  assert.equal(countInLog(follower, 'receiving snapshot'), 0);
+}
+
 async function stop(ensemble, id) {
   await ensemble.kill(id, 'SIGTERM');
   return () => ensemble.start(id, { wait: false });
@@ -168,6 +199,8 @@ const cases = {
   'stopped-large': [3, catchUp, LARGE, stop],
   'paused-small': [3, catchUp, SMALL, pause],
   'paused-large': [3, catchUp, LARGE, pause],
+  'log-small': [3, catchUpByLog, SMALL],
+  'log-large': [3, catchUpByLog, LARGE],
   release: [1, refill, LARGE],
   refill: [1, refill, SMALL, LARGE, SMALL],
 };

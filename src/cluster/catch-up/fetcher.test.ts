@@ -41,7 +41,7 @@ function fetcherInto(sink: SnapshotSink | null, ...hosts: readonly (readonly str
     target: {
       learnFrom: { slot: 41, hash: new Uint8Array(32) },
       learn: () => false,
-      hasDiskBacklog: false,
+      hasBacklog: false,
       beginInstall: async () => sink,
     },
   });

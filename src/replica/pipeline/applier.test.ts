@@ -75,6 +75,19 @@ describe('the applier', () => {
     expect(bench.told).toHaveLength(7);
   });
 
+  it('counts the bytes of an entry until all its commands are applied', () => {
+    const bench = new Bench();
+    const entries = [entry(1, 1, 1), entry(2, 2, 3)];
+    bench.onOutcome = (sequence) => {
+      bench.pauses = sequence === 2 ? 1 : 0;
+    };
+    bench.applier.add(entries);
+    bench.applier.run();
+    expect(bench.applier.pendingBytes).toBe(entries[1]?.body.length);
+    bench.clock.settle();
+    expect(bench.applier.pendingBytes).toBe(0);
+  });
+
   it('applies nothing while a delivery is paused, nor in the turn after it', () => {
     const bench = new Bench();
     bench.pauses = 2;

@@ -25,6 +25,8 @@ export interface OutcomeSink {
 export class Applier {
   /** Approximate monotonic time at which the current outcome was applied. */
   appliedMs = 0;
+  /** The size of the decided entries that wait to be applied. */
+  pendingBytes = 0;
   private readonly state: State;
   private readonly clock: Clock;
   private readonly delivery: OutcomeSink;
@@ -69,7 +71,10 @@ export class Applier {
   }
 
   add(entries: readonly Entry[]): void {
-    for (const entry of entries) this.decided.push(entry);
+    for (const entry of entries) {
+      this.decided.push(entry);
+      this.pendingBytes += entry.body.length;
+    }
   }
 
   run(): void {
@@ -101,6 +106,7 @@ export class Applier {
       if (isWhole === null) return;
       if (!isWhole) continue;
       this.decided.shift();
+      this.pendingBytes -= entry.body.length;
       this.state.applied(entry.slot);
       this.onEntry(entry);
     }

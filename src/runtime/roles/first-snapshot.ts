@@ -60,7 +60,7 @@ function installTarget(
   let isInstalling = false;
   return {
     learnFrom: applied,
-    get hasDiskBacklog() {
+    get hasBacklog() {
       return isInstalling;
     },
     // This peer has the log from slot 1, so the ensemble did not start from a snapshot.

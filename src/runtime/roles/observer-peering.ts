@@ -262,7 +262,7 @@ export class ObserverPeering implements Peering {
     gossip.onDeliveries = (entries, after) => {
       const hash = entries[entries.length - 1]?.hash;
       // The broadcast tree has no flow control here. The voter has, and fills the gap later.
-      if (hash !== undefined && !this.target.hasDiskBacklog)
+      if (hash !== undefined && this.target.replica?.hasDiskBacklog !== true)
         this.target.learn(after, entries, hash);
     };
     gossip.onFetchFrom = ({ meta }) => this.fetch(serverOfTag(meta.serverId) ?? ANY);
