@@ -73,7 +73,7 @@ refuse_misplaced_link() {
       meant=$(readlink -m -- "$target${path#"$directory"}")
       if is_mounted "$path"; then
         # Docker copies the link into a new volume.
-        holds_data "$meant" && ! holds_data "$path" || continue
+        holds_data "$meant" && [[ ! -d $path/quoll ]] && ! has_files "$path/version-2" || continue
       else
         holds_data "$meant" || $is_volume "$meant" || continue
       fi

@@ -181,6 +181,10 @@ export async function misplacedLinkWithoutEntryPoint() {
     [`volume /mnt; ln -s /mnt/missing ${home}`, '/conf/zoo.cfg'],
     [`${linked}; mkdir ${home}/data/version-2`, '/conf/zoo.cfg'],
     [`volume ${home}; mkdir -p ${home}/data /mnt/data/quoll; ln -s /mnt ${home}`, '/conf/zoo.cfg'],
+    [
+      `volume ${home}; mkdir -p ${home}/data/version-2 /mnt/data/quoll; ln -s /mnt ${home}`,
+      '/conf/zoo.cfg',
+    ],
     [`mkdir -p /var/lib/zk/data/quoll; ln -sr /var/lib/zk ${home}`, '/conf/zoo.cfg'],
     [`mkdir -p /mnt/quoll/quoll; ln -s /mnt/quoll ${home}/data`, '/conf/zoo.cfg'],
     [`mkdir -p /mnt/quoll/version-2; ln -s /mnt/quoll ${home}/data`, '/conf/zoo.cfg'],
