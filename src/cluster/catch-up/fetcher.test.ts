@@ -22,6 +22,14 @@ function fetcherInto(sink: SnapshotSink | null, ...hosts: readonly (readonly str
   const clock = new SimClock();
   const network = new NamedNetwork(clock);
   for (const host of hosts.flat()) network.names.set(host, host);
+  const target = {
+    learnFrom: { slot: 41, hash: new Uint8Array(32) },
+    learn: () => false,
+    hasBacklog: false,
+    awaitsOwnSnapshot: false,
+    beginInstall: async () => sink,
+  };
+  const history = { isKept: false, isUrgent: false };
   const fetcher = new Fetcher({
     io: {
       network,
@@ -38,14 +46,11 @@ function fetcherInto(sink: SnapshotSink | null, ...hosts: readonly (readonly str
         addresses: names.map((host) => ({ host, port: 2888 })),
         identity: null,
       })),
-    target: {
-      learnFrom: { slot: 41, hash: new Uint8Array(32) },
-      learn: () => false,
-      hasBacklog: false,
-      beginInstall: async () => sink,
-    },
+    target,
+    keepsUndoHistory: () => history.isKept,
+    isUrgent: () => history.isUrgent,
   });
-  return { clock, network, fetcher };
+  return { clock, network, fetcher, target, history };
 }
 
 test('a peer is tried at each of its addresses, and asked for what is missing', () => {
@@ -144,4 +149,35 @@ test.each([
   clock.advance(1_500);
   await settled();
   expect(fetcher.isBusy).toBe(isBusy);
+});
+
+test.each([
+  [20_000, 1, false],
+  [2_500, 8, false],
+  [1_000, 1, true],
+])('waits of %i ms for a local snapshot keep the history', async (waitMs, count, isUrgent) => {
+  const { clock, network, fetcher, target, history } = fetcherOf(['a']);
+  Object.assign(history, { isKept: true, isUrgent });
+  target.learn = () => true;
+  network.listening.add('a');
+  fetcher.start(2);
+  clock.settle();
+  let backlogBytes = 200e6;
+  const send = () => {
+    const backlog = new Writer();
+    backlogBytes -= 1e6;
+    backlog.f64(backlogBytes);
+    network.say(FrameType.backlog, backlog.written());
+    network.say(FrameType.entries, new Uint8Array(76));
+  };
+  for (let i = 0; i < count; i++) {
+    target.hasBacklog = target.awaitsOwnSnapshot = true;
+    send();
+    clock.advance(waitMs);
+    target.hasBacklog = target.awaitsOwnSnapshot = false;
+    clock.advance(100);
+    await settled();
+  }
+  send();
+  expect([fetcher.isBusy, network.isCut]).toEqual([true, false]);
 });

@@ -51,7 +51,7 @@ export class FollowerRate {
     return this.delayMs > DELAY_MS_MAX;
   }
 
-  /** `isPaused`: the transfer waits for the local disk, which another sender would not change. */
+  /** `isPaused`: the transfer waits for this server, which another sender would not change. */
   note(nowMs: number, backlogBytes: number | null, isPaused: boolean): void {
     const elapsedMs = isPaused ? 0 : Math.min(nowMs - this.checkedAtMs, CHECK_MS_MAX);
     const before = this.backlogBytes;

@@ -23,6 +23,11 @@ export class LogPace {
     this.window = null;
   }
 
+  /** For a pause that says nothing about how long the rest of the log will take. */
+  discardWindow(): void {
+    this.window = null;
+  }
+
   /** Entries have arrived. `backlog` is what remains, in bytes or slots; null if unknown. */
   note(nowMs: number, backlog: number | null, isUrgent: boolean): void {
     this.spentMs += Math.min(WINDOW_MS, nowMs - (this.notedAtMs ?? nowMs));
