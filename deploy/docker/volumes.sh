@@ -20,6 +20,11 @@ holds_data() {
   [[ -d $1/quoll || -d $1/version-2 ]]
 }
 
+# Like holds_data, but not for the empty version-2 that an image may have.
+is_used() {
+  [[ -d $1/quoll ]] || has_files "$1/version-2"
+}
+
 # use_volume PARENT DATA_DIR LOG_DIR: chooses another image's directories if they are in use.
 # This image has them too, but empty, so files decide first, and mounts second.
 use_volume() {
@@ -73,7 +78,7 @@ refuse_misplaced_link() {
       meant=$(readlink -m -- "$target${path#"$directory"}")
       if is_mounted "$path"; then
         # Docker copies the link into a new volume.
-        holds_data "$meant" && [[ ! -d $path/quoll ]] && ! has_files "$path/version-2" || continue
+        is_used "$meant" && ! is_used "$path" || continue
       else
         holds_data "$meant" || $is_volume "$meant" || continue
       fi

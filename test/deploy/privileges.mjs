@@ -199,6 +199,7 @@ export async function misplacedLinkWithoutEntryPoint() {
     [`volume /mnt; ln -s /mnt/myid ${home}/data`, '/conf/zoo.cfg'],
     [`volume /mnt; mkdir -p /mnt/quoll/snapshots; ln -s /mnt/quoll ${home}/data`, '/conf/zoo.cfg'],
     [`volume ${home}; mkdir -p {${home},/mnt}/data/quoll; ln -s /mnt ${home}`, '/conf/zoo.cfg'],
+    [`volume ${home}; mkdir -p {${home},/mnt}/data/version-2; ln -s /mnt ${home}`, '/conf/zoo.cfg'],
     [`ln -s /certs ${home}`, '/conf/zoo.cfg'],
     [`volume /mnt; ln -s /mnt ${home}/conf`, '/conf/zoo.cfg'],
   ])
