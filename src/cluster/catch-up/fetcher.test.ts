@@ -153,7 +153,7 @@ test.each([
 
 test.each([
   [20_000, 1, false],
-  [2_500, 8, false],
+  [2_500, 60, false],
   [1_000, 1, true],
 ])('waits of %i ms for a local snapshot keep the history', async (waitMs, count, isUrgent) => {
   const { clock, network, fetcher, target, history } = fetcherOf(['a']);
@@ -180,4 +180,17 @@ test.each([
   }
   send();
   expect([fetcher.isBusy, network.isCut]).toEqual([true, false]);
+});
+
+test('a wait for a local snapshot does not remove the doubt about a peer', async () => {
+  const { clock, network, fetcher, target } = fetcherOf(['a']);
+  network.listening.add('a');
+  fetcher.start(2);
+  clock.settle();
+  target.hasBacklog = target.awaitsOwnSnapshot = true;
+  clock.advance(550);
+  fetcher.doubt(2);
+  clock.advance(1_500);
+  await settled();
+  expect(fetcher.isBusy).toBe(false);
 });

@@ -41,7 +41,7 @@ test('transfers that keep breaking off are bounded together', () => {
   const pace = new LogPace();
   for (let i = 0; i < 41; i++) {
     expect(pace.isTooSlow).toBe(false);
-    pace.beginTransfer();
+    pace.suspend();
     for (const ms of [0, 3_000]) pace.note(i * 60_000 + ms, 100, false);
   }
   expect(pace.isTooSlow).toBe(true);

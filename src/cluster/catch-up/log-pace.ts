@@ -17,14 +17,12 @@ export class LogPace {
   private notedAtMs: number | null = null;
   private window: { readonly atMs: number; readonly backlog: number | null } | null = null;
 
-  /** The time between transfers does not count, and another peer may use another unit. */
-  beginTransfer(): void {
+  /**
+   * The time until the next entries does not count, as between transfers or during a local
+   * snapshot. Another peer may then report its backlog in another unit.
+   */
+  suspend(): void {
     this.notedAtMs = null;
-    this.window = null;
-  }
-
-  /** For a pause that says nothing about how long the rest of the log will take. */
-  discardWindow(): void {
     this.window = null;
   }
 
