@@ -1,5 +1,5 @@
-// Servers with default settings, a memory limit, and a tree at 90 % of its own limit: a follower
-// catches up by snapshot or log, and a tree is deleted and filled again in another shape.
+// Servers with a memory limit, and a tree at 90 % of its default limit: a follower catches up by
+// snapshot or log, and a tree is deleted and filled again in another shape.
 // Usage: node test/platform/full-tree.mjs [--cgroup] [--mib 512] [--only CASE,...]
 import assert from 'node:assert/strict';
 import { parseArgs } from 'node:util';
@@ -107,7 +107,7 @@ class Znodes {
   }
 }
 
-/** A server keeps three snapshots, and the log from the oldest of them on. */
+/** Without history, a server keeps three snapshots, and the log from the oldest of them on. */
 async function trimLogs(members, znodes) {
   await znodes.overwrite(LOGGED_GROUPS);
   for (let round = 0; round < 4; round++) {
@@ -211,6 +211,8 @@ async function check(t, name) {
   const limits = Array.from({ length: size }, () => limit(LIMIT_MIB));
   const wrapperOf = (id) => limits[id - 1].wrapper;
   const settings = { '4lw.commands.whitelist': 'srvr,mntr,csnp' };
+  // The history for undo would let the follower catch up from the log.
+  if (run === catchUp) settings['quoll.undoBytes'] = 0;
   const ensemble = await Ensemble.create(`full-tree-${name}`, { size, settings, wrapperOf });
   try {
     await ensemble.startAll();
