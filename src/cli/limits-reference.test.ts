@@ -162,7 +162,7 @@ const LINES = [
   "- Give all servers the same memory. Each limits only its own clients' writes, but must apply those of all servers.",
   '- Nothing limits the sum of the shares. If all are used up and the tree is full, the server can run out of memory.',
   '- In addition to these shares, each connection can hold one partial request, about 2 MiB of replies and 64 KiB of identities. Limit their number with `maxCnxns`.',
-  "- A server that catches up from a peer's snapshot needs about as much memory as in a restart. It verifies the stored file, and frees its old tree before loading the new one. With a memory limit of 512 MiB and a tree of 230 MiB, resident memory peaks at 339 to 359 MiB during such a catch-up under writes, and at 336 to 353 MiB during a restart. A catch-up from a peer's log peaks at about 480 MiB. `node test/platform/full-tree.mjs --cgroup` measures this, with small znodes and with large values. With values of 3 kB, that catch-up takes nearly all 512 MiB.",
+  "- A server that catches up from a peer's snapshot needs about as much memory as in a restart. It verifies the stored file, and frees its old tree before loading the new one. With a memory limit of 512 MiB and a tree of 230 MiB, resident memory peaks at 354 to 368 MiB during such a catch-up under writes, and at 343 to 360 MiB during a restart. A catch-up from a peer's log peaks at about 480 MiB. `node test/platform/full-tree.mjs --cgroup` measures this, with small znodes and with large values. With values of 3 kB, that catch-up takes nearly all 512 MiB.",
   '- If you raise `jute.maxbuffer`, the heap must be at least 32 times the new value to process the largest request.',
   '',
   '## Replication',
