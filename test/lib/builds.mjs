@@ -28,6 +28,7 @@ export const releasedCommits = [
   '4634cc03',
   '5398134a',
   '775882bf',
+  '0898fb50',
 ];
 export const releasedCommit = releasedCommits.at(-1);
 /** The feature level of that release. */
