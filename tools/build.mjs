@@ -73,6 +73,7 @@ for (const [name, input] of Object.entries(entries)) {
 }
 await writeWithoutMap('io-thread', 'src/entry/io-thread.ts', constants);
 await writeWithoutMap('zkserver-status', 'src/cli/zkserver-status.ts', constants);
+await writeWithoutMap('image-start', 'src/cli/image/main.ts', {});
 await writeWithoutMap('problems', 'src/entry/problems.ts', {});
 write('http', await bundle('src/entry/http.ts', constants, 'cjs'), 'cjs');
 const program = await bundle('src/cli/main.ts', constants, 'cjs');

@@ -94,12 +94,12 @@ find_config() {
 
 # Quoll parses the file, so that encodings, dynamic files and JVMFLAGS mean the same as to the server.
 read_settings() {
-  IFS=$'\x1f' read -r data_dir port address secure_port secure_address < <(
+  IFS=$'\x1f' read -r data_dir data_log_dir port address secure_port secure_address < <(
     "$QUOLL_BIN" config "$config" --json | run_node -p '
       const { settings } = JSON.parse(fs.readFileSync(0));
       const valueOf = (name) => settings.find(({ key }) => key === name)?.value;
       process.argv.slice(1).map(valueOf).join("\x1f")
-    ' dataDir clientPort clientPortAddress secureClientPort secureClientPortAddress
+    ' dataDir dataLogDir clientPort clientPortAddress secureClientPort secureClientPortAddress
   ) || fail "cannot read $config" 2
   pid_file=${ZOOPIDFILE:-$data_dir/zookeeper_server.pid}
   # zkEnv.sh's paths may be gone, and its default "." is wherever the caller happens to be.
@@ -268,6 +268,9 @@ choose_endpoint() {
   endpoint=$address:$port
   [[ $address != *:* || $address == \[* ]] || endpoint=[$address]:$port
 }
+
+# zkServer-initialize.sh sources this file.
+[[ -z $only_define_functions ]] || return 0
 
 if [[ $1 == --config ]]; then
   ZOOCFGDIR=$2

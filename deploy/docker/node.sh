@@ -7,13 +7,8 @@ run() { exec /usr/bin/env -u quoll_locale ${quoll_locale:+"LC_ALL=$quoll_locale"
 
 [[ $QUOLL_IMAGE != drop-in || $EUID != 0 || $2 != serve ]] || run /opt/quoll/docker/entrypoint.sh --as-server "$0" "$@"
 
-# A derived image can start the server without entrypoint.sh.
-[[ $2 != serve ]] || (
-  source "${0%/*}/variables.sh"
-  source "${0%/*}/volumes.sh"
-  [[ -z $(misplaced_links) ]] ||
-    refuse_misplaced_link "$(served_directory dataDir --data-dir "${@:3}")" "$(served_directory dataLogDir --data-log-dir "${@:3}")"
-) || exit
+# Root must not run cached code from a directory that the server can write.
+[[ $QUOLL_IMAGE != drop-in || $EUID != 0 ]] || unset NODE_COMPILE_CACHE
 
 # SIGUSR1 would open the debugger. The flag blocks that signal, which `quoll lock` must forward.
 [[ " $* " != *' lock '* ]] || run node "$@"

@@ -2,7 +2,6 @@ import { ACLS_BYTES_MAX, GUARD_CLIENT_SHARE, GUARDS_MAX } from '../base/limits.t
 import type { Clock } from '../io/clock.ts';
 import type { TlsStatus } from '../io/transport-security.ts';
 import type { ServerContext } from '../server/context.ts';
-import { changeStreamBytesMax } from '../server/limits/watch-limits.ts';
 import { LIMITS, type LimitName } from '../server/service/limits.ts';
 import type { Condition } from '../server/service/state.ts';
 
@@ -52,12 +51,7 @@ export function clientPortUsage(context: ServerContext, maxCnxns: number): Limit
       counters.guardsRefused,
     ),
     usage('watches', replica.watches.table.bytes, memory.watchBytes, counters.watchesRefused),
-    usage(
-      'change-streams',
-      streamBytes,
-      changeStreamBytesMax(limits),
-      counters.changeStreamsRefused,
-    ),
+    usage('change-streams', streamBytes, memory.changeStreamBytes, counters.changeStreamsRefused),
     // The history is always full; what matters is whether a stream has lost its place.
     usage('change-history', 0, 0, context.subscriptions?.overrun ?? 0),
     {

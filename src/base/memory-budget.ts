@@ -1,4 +1,5 @@
 import {
+  CHANGE_STREAMS_BYTES_MAX,
   CHILD_LISTS_BYTES_MAX,
   COMMANDS_PENDING_BYTES_MAX,
   FOUR_LETTER_ANSWER_CHARS_MAX,
@@ -19,7 +20,10 @@ export interface ProcessMemory {
 
 /** The limits that depend on the memory of the process. They are local: apply never reads them. */
 export interface MemoryBudget {
+  /** Watches are outside the heap. */
   readonly watchBytes: number;
+  /** Change streams are on the heap. */
+  readonly changeStreamBytes: number;
   /** Watch events that have not been written to their connections' output yet. */
   readonly waitingEventBytes: number;
   readonly aclBytes: number;
@@ -50,13 +54,15 @@ export function memoryBudget({ heapBytes, totalBytes }: ProcessMemory = UNLIMITE
   // The other half of the memory is the tree's by default.
   const heap = Math.min(heapBytes, totalBytes / 2);
   return {
-    watchBytes: Math.min(heap / 3, WATCHES_BYTES_MAX),
+    // The objects that hold the watches' pages take about 1 % of that size on the heap.
+    watchBytes: Math.min(totalBytes / 6, 32 * heap, WATCHES_BYTES_MAX),
+    changeStreamBytes: Math.min(heap / 12, CHANGE_STREAMS_BYTES_MAX),
     waitingEventBytes: Math.min(heap / 16, WAITING_EVENTS_BYTES_MAX),
     aclBytes: heap / 4,
     // Writes in flight pass the ACL limit unchecked, and grow about sixfold on the heap.
     pendingWriteBytes: Math.min(heap / 64, COMMANDS_PENDING_BYTES_MAX),
     unreadBytes: totalBytes / 16,
-    childListBytes: Math.min(totalBytes / 32, CHILD_LISTS_BYTES_MAX),
+    childListBytes: Math.min(totalBytes / 24, CHILD_LISTS_BYTES_MAX),
     keeperRequestBytes: Math.min(totalBytes / 32, KEEPER_REQUESTS_BYTES_MAX),
     keeperReplyBytes: Math.min(totalBytes / 8, KEEPER_REPLIES_BYTES_MAX),
     saslExchanges: Math.max(

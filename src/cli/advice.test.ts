@@ -25,6 +25,8 @@ const texts = ['src', 'docs', 'deploy']
 
 /** Node.js takes these, and messages name them. */
 const NODE_FLAGS = ['--max-old-space-size'];
+/** The container's start names these flags of Docker. */
+const DOCKER_FLAGS = ['--user', '--tmpfs', '--target'];
 
 function commandOf(words: string[]): { command: Command; rest: string[] } {
   let command: Command = program;
@@ -95,7 +97,9 @@ it('a flag that a message names by itself belongs to a command that can print th
   const everywhere = new Set(flagsOf(program));
   // A server also answers the commands of other processes.
   const flagsAt = (path: string): Set<string> =>
-    (path.startsWith('src/cli/') && allowed.get(path)) || everywhere;
+    path.startsWith('src/cli/image/')
+      ? new Set([...everywhere, ...DOCKER_FLAGS])
+      : (path.startsWith('src/cli/') && allowed.get(path)) || everywhere;
   const named = [...sources].flatMap(([path, text]) => {
     // The other test checks the flags that follow a command. Other programs have their own.
     const prose = literalsOf(text).replace(

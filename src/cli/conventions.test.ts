@@ -44,7 +44,8 @@ const WITHOUT_JSON = {
   'prints a format of its own': '4lw, dump, completion, version, tenants digest, tenants suggest',
   'has no result but its exit code':
     'wait, pre-stop, shed, transfer-leadership, replace, resolve, certs, cutover, cancel-take-over, ' +
-    'tenants apply, tenants off, tenants rollback, sessions end, archive remove, archive begin',
+    'tenants apply, tenants off, tenants rollback, sessions end, archive remove, archive begin, ' +
+    'move-from-debian',
 };
 
 describe('every command', () => {

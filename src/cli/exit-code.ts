@@ -71,7 +71,7 @@ export function explain(error: unknown): CommandFailure {
   }
   if (
     error instanceof InvocationError ||
-    ['AuditFileError', 'GssError', 'CredentialsError'].includes(error.name)
+    ['AuditFileError', 'GssError', 'CredentialsError', 'MisplacedLinkError'].includes(error.name)
   ) {
     return { code: ExitCode.invocation, message: error.message };
   }

@@ -15,6 +15,7 @@ const ZOOKEEPER_PORT = 8080;
 export function deriveHttp(d: Derivation, jmxExporter: JmxExporterConfig | null): HttpConfig {
   return {
     admin: d.settings.boolean(ENABLE) ? deriveAdmin(d) : null,
+    isAdminConfigured: isAdminConfigured(d),
     ...deriveMetrics(d),
     jmxExporter: d.settings.boolean('quoll.metrics.jmxExporter') ? jmxExporter : null,
     revealsNames: d.settings.boolean('quoll.metrics.revealNames'),
@@ -22,10 +23,14 @@ export function deriveHttp(d: Derivation, jmxExporter: JmxExporterConfig | null)
   };
 }
 
+function isAdminConfigured({ settings }: Derivation): boolean {
+  return [ENABLE, ADDRESS, PORT].some((key) => settings.get(key) !== undefined);
+}
+
 function deriveAdmin(d: Derivation): AdminConfig | null {
   const { settings } = d;
   const has = (key: string): boolean => settings.get(key) !== undefined;
-  const isExplicit = [ENABLE, ADDRESS, PORT].some(has);
+  const isExplicit = isAdminConfigured(d);
   const host = withoutBrackets(settings.text(ADDRESS)) ?? (isExplicit ? '0.0.0.0' : '127.0.0.1');
   // A server on a random client port is usually one of many on its host.
   const implicitPort = settings.get('clientPort')?.value === 0 ? 0 : DEFAULT_PORT;

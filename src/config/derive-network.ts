@@ -127,7 +127,11 @@ function whitelist(d: Derivation): readonly string[] {
 
 type Sessions = Pick<
   ServerConfig,
-  'tickTimeMs' | 'minSessionTimeoutMs' | 'maxSessionTimeoutMs' | 'sessionlessTimeoutMs'
+  | 'tickTimeMs'
+  | 'minSessionTimeoutMs'
+  | 'maxSessionTimeoutMs'
+  | 'sessionlessTimeoutMs'
+  | 'zooKeeperSessionPasswords'
 >;
 
 /**
@@ -157,6 +161,7 @@ export function deriveSessions(d: Derivation, heartbeatIntervalMs: number): Sess
     minSessionTimeoutMs,
     maxSessionTimeoutMs,
     sessionlessTimeoutMs: d.settings.number('nio.sessionlessCnxnTimeout'),
+    zooKeeperSessionPasswords: d.settings.boolean('quoll.zookeeperSessionPasswords'),
   };
 }
 

@@ -36,6 +36,8 @@ export interface JmxExporterConfig extends HttpAddress {
 
 export interface HttpConfig {
   readonly admin: AdminConfig | null;
+  /** The configuration enables or disables the AdminServer, or names its address or port. */
+  readonly isAdminConfigured: boolean;
   /** A second port that serves only `/metrics`. */
   readonly metrics: HttpAddress | null;
   /** The same with TLS. */

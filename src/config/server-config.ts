@@ -62,6 +62,7 @@ export interface ServerConfig {
 
   readonly tickTimeMs: number;
   readonly timeouts: Timeouts;
+  readonly zooKeeperSessionPasswords: boolean;
   readonly minSessionTimeoutMs: number;
   readonly maxSessionTimeoutMs: number;
   /** A connection that has not opened a session after this long is closed. */

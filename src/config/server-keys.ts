@@ -48,6 +48,14 @@ export interface ServerKeys {
   readonly minSessionTimeout?: number;
   /** Maximum session timeout. Default: -1: 20 × tickTime. */
   readonly maxSessionTimeout?: number;
+  /**
+   * Gives new sessions the passwords that ZooKeeper derives from their ids, so that they survive
+   * `quoll export`. As in ZooKeeper, any client can then guess such a password, and take over or
+   * close the session. Existing sessions keep their passwords. Set it only when every server,
+   * observers included, runs 0.10.0 or later, because 0.9.0 reports such sessions as expired.
+   * Default: false.
+   */
+  readonly 'quoll.zookeeperSessionPasswords'?: boolean;
   /** Timeout for a new connection to open a session. Default: 10000. */
   readonly 'nio.sessionlessCnxnTimeout'?: number;
   /**

@@ -24,7 +24,7 @@ import { unusable, WrongSourceError } from './unusable.ts';
 const MARKER = 'seed';
 /** The marker's text while the directory is being filled or emptied by a starting server. */
 const DISCARD = 'discard';
-const SEED_SLOT = 1;
+export const SEED_SLOT = 1;
 
 export interface SeedContent {
   /** Without a membership. */

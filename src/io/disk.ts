@@ -24,7 +24,7 @@ export type OpenMode =
   | 'read'
   /** As `read`, but from the device instead of the page cache, where O_DIRECT works. */
   | 'readDirect'
-  /** As `readDirect`; without O_DIRECT, the file is evicted from the page cache. */
+  /** As `readDirect`; where O_DIRECT has no effect, the file is evicted from the page cache. */
   | 'readDevice'
   /** A new file, to be read and written; EEXIST if there is one. */
   | 'create'

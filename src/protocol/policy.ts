@@ -186,7 +186,7 @@ export interface PolicyPoll {
   readonly missing: readonly string[];
   /** Sessions that are connected to none of the servers that answered. */
   readonly uncheckedSessions: number;
-  /** Sessions from ZooKeeper, whose passwords can be computed from their ids. */
+  /** Sessions whose passwords can be computed from their ids, as those from ZooKeeper. */
   readonly importedSessions: number;
 }
 

@@ -26,6 +26,7 @@ class Store {
 }
 
 function setUp(onBacklog = (): void => {}): {
+  state: State;
   store: Store;
   clock: SimClock;
   snapshotter: Snapshotter;
@@ -45,7 +46,7 @@ function setUp(onBacklog = (): void => {}): {
     onFatal: (error) => fatal.push(error),
     onBacklog,
   });
-  return { store, clock, snapshotter, fatal };
+  return { state, store, clock, snapshotter, fatal };
 }
 
 const HASH = new Uint8Array(32);
@@ -76,30 +77,56 @@ it('a repair that a mass deletion has ended is repeated although no slot follows
   expect([store.slots, snapshotter.owesRepair]).toEqual([[2], false]);
 });
 
-it('a snapshot of a state that is ahead of the log is written only after the log', async () => {
-  const store = new Store();
-  let reachSlot = (): void => {};
-  const stored = new Promise<void>((resolve) => {
-    reachSlot = resolve;
+describe('if a catch-up needs the memory of a snapshot', () => {
+  /** Each snapshot ends when the test calls `finish`, unless it has been abandoned. */
+  function catchingUp(cause: string) {
+    const { state, store, snapshotter } = setUp(() => snapshotter.applied(2, HASH));
+    const write = store.writeSnapshot.bind(store);
+    let resume = (): void => {};
+    store.writeSnapshot = (point, source) =>
+      new Promise<void>((resolve) => (resume = resolve)).then(() => write(point, source));
+    const finish = (): Promise<void> => {
+      resume();
+      return snapshotter.settled();
+    };
+    store.bytesSinceSnapshot = 1_000;
+    store.isSnapshotDue = () => cause === 'the volume';
+    if (cause === 'a backup') snapshotter.request();
+    if (cause === 'a peer or a repair') snapshotter.requestRepair();
+    Object.defineProperty(state, 'headroomBytes', { value: -1 });
+    snapshotter.precedence.setTransferring(true);
+    snapshotter.applied(1, HASH);
+    return { store, snapshotter, precedence: snapshotter.precedence, finish };
+  }
+
+  it.each(['a backup', 'a peer or a repair'])('it waits for the second for %s', async (cause) => {
+    const { store, precedence, finish } = catchingUp(cause);
+    expect(precedence.makeRoom(false)).toBe(true);
+    await finish();
+    expect(precedence.makeRoom(false)).toBe(false);
+    await finish();
+    expect(store.slots).toEqual([2]);
   });
-  const state = new State({ seed: [1, 2] });
-  const snapshotter = new Snapshotter({
-    state,
-    storage: store,
-    logger: silentLogger,
-    clock: new SimClock(),
-    logBytesMax: 100,
-    base: snapshotBaseOf(state, 0),
-    onFatal: () => {},
-    whenStored: () => stored,
+
+  it.each([
+    ['the interval', false],
+    ['a backup', true],
+  ])('one for %s follows the transfer (needed for writes: %s)', async (cause, isNeeded) => {
+    const { store, snapshotter, precedence, finish } = catchingUp(cause);
+    expect(precedence.makeRoom(isNeeded)).toBe(true);
+    await finish();
+    expect([store.slots, snapshotter.isWriting]).toEqual([[], false]);
+    precedence.setTransferring(false);
+    await finish();
+    expect(store.slots).toEqual([2]);
   });
-  snapshotter.request();
-  snapshotter.applied(7, HASH);
-  await new Promise(setImmediate);
-  expect(store.slots).toEqual([]);
-  reachSlot();
-  await snapshotter.settled();
-  expect(store.slots).toEqual([7]);
+
+  it('one that keeps the volume from filling is never abandoned', async () => {
+    const { store, precedence, finish } = catchingUp('the volume');
+    expect(precedence.makeRoom(true)).toBe(false);
+    await finish();
+    expect(store.slots).toEqual([1]);
+  });
 });
 
 describe('snapshots', () => {

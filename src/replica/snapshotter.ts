@@ -8,6 +8,7 @@ import { SnapshotAbandonedError, type StateSnapshot } from '../state/snapshot.ts
 import type { State } from '../state/state.ts';
 import { SnapshotDeadline } from './snapshot-deadline.ts';
 import { SnapshotInterval, type SnapshotIntervalOptions } from './snapshot-interval.ts';
+import { type SnapshotCause, SnapshotPrecedence } from './snapshot-precedence.ts';
 
 /** The log position of a snapshot. */
 export interface SnapshotPoint {
@@ -94,7 +95,7 @@ export class Snapshotter {
   /** When the shutdown began, or null before that. */
   private shutdownMs: number | null = null;
   private isCancelled = false;
-  /** A mass deletion has ended the last snapshot. It may have been the last write for long. */
+  /** The last snapshot was abandoned, and no further slot may follow that would start it again. */
   private wasAbandoned = false;
   private retryAtMs = Number.NEGATIVE_INFINITY;
   private running: Promise<void> | null = null;
@@ -105,6 +106,7 @@ export class Snapshotter {
   /** Snapshots that could not be written, and how long the others took. */
   failed = 0;
   readonly tookMs: Summary = new Summary();
+  readonly precedence: SnapshotPrecedence;
 
   constructor(options: SnapshotterOptions) {
     this.state = options.state;
@@ -116,6 +118,7 @@ export class Snapshotter {
     this.onFatal = options.onFatal;
     this.onMissing = options.onMissing;
     this.onBacklog = options.onBacklog;
+    this.precedence = new SnapshotPrecedence(this.state, this.clock, () => this.onBacklog?.());
     this.whenStored = options.whenStored ?? (() => null);
     this.beforeWrite = options.beforeWrite ?? (() => null);
   }
@@ -124,7 +127,9 @@ export class Snapshotter {
   applied(slot: number, hash: Uint8Array): void {
     // During shutdown `finish` decides about all but a repair.
     if (this.shutdownMs !== null && !this.owesRepair) return;
-    if (this.running !== null || !this.isDue(slot)) return;
+    const cause = this.running === null ? this.causeAt(slot) : null;
+    if (cause === null || this.precedence.defers(cause)) return;
+    this.precedence.onBegun(cause);
     const { isWanted } = this;
     this.isWanted = false;
     this.running = this.write(slot, hash, isWanted).finally(() => {
@@ -206,10 +211,13 @@ export class Snapshotter {
     return !this.owesRepair && this.state.bytesUsed >= LARGE_STATE_BYTES;
   }
 
-  private isDue(slot: number): boolean {
+  /** Null if no snapshot is due. */
+  private causeAt(slot: number): SnapshotCause | null {
     const isNew = slot > this.interval.slot;
-    const isEarly = this.isWanted || (isNew && this.storage.isSnapshotDue(this.state.bytesUsed));
-    return (isEarly && this.clock.monotonicMs() >= this.retryAtMs) || this.isIntervalOver(slot);
+    const needsSpace = isNew && this.storage.isSnapshotDue(this.state.bytesUsed);
+    if ((needsSpace || this.isWanted) && this.clock.monotonicMs() >= this.retryAtMs)
+      return needsSpace ? 'space' : 'request';
+    return this.isIntervalOver(slot) ? 'interval' : null;
   }
 
   private isIntervalOver(slot: number): boolean {
@@ -252,6 +260,7 @@ export class Snapshotter {
       await this.storage.writeSnapshot({ slot, hash, zxid }, this.sourceOf(snapshot));
       this.repaired = repairs;
       startNextInterval();
+      this.precedence.onWritten();
       this.isFailing = false;
       const tookMs = this.clock.monotonicMs() - startedMs;
       this.tookMs.record(tookMs);
@@ -267,8 +276,9 @@ export class Snapshotter {
         return;
       }
       if (error instanceof SnapshotAbandonedError) {
-        this.isWanted = this.wasAbandoned = true;
-        this.logger.info({ slot }, 'snapshot postponed: a mass deletion needs its memory');
+        this.wasAbandoned = true;
+        this.isWanted ||= isWanted;
+        this.logger.info({ slot }, 'snapshot postponed: its old values need too much memory');
         return;
       }
       this.failed++;

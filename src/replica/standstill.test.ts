@@ -21,7 +21,9 @@ it('after the whole ensemble stalls, expires only sessions whose clients are gon
   // The follower cannot know that the leader discounts the stall, so the client must reattach.
   expect(alive.told).toEqual(['attached', 'detached']);
   const { high, low } = attachment;
-  group.replica(follower).attachSession(alive, high, low, TIMEOUT_MS, new Uint8Array(32));
+  group
+    .replica(follower)
+    .attachSession(alive, high, low, TIMEOUT_MS, { passwordHash: new Uint8Array(32) });
   for (let i = 0; i < 9; i++) {
     group.clock.advance(1_000);
     if (alive.attachment !== null)

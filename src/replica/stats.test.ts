@@ -7,7 +7,7 @@ it('counts one revalidation for each resumption, even if a follower has to repea
   const { high = 0, low = 0 } = group.client(leader).attachment ?? {};
   const clients = group.followers().map((id) => {
     const client = new TestClient();
-    group.replica(id).attachSession(client, high, low, 4_000, new Uint8Array(32));
+    group.replica(id).attachSession(client, high, low, 4_000, { passwordHash: new Uint8Array(32) });
     return client;
   });
   group.clock.advance(100);

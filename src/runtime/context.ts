@@ -40,6 +40,7 @@ interface ContextOptions {
   /** The limit of open files; -1 if it is unknown. */
   descriptorsMax: number;
   memory?: ProcessMemory | undefined;
+  cachedChildrenMin?: number | undefined;
   /** False while the disk of the leader or of this server has no space for a write. */
   hasDiskSpace: () => boolean;
   /** True while the log's reserve is used up too. */
@@ -80,6 +81,7 @@ export function createContext(options: ContextOptions): ServerContext {
       largeRequestsBytesMax: config.largeRequest.maxBytes,
       linearizableReads: config.ensemble?.linearizableReads ?? false,
       keeperExtensions: config.keeperExtensions,
+      zooKeeperSessionPasswords: config.zooKeeperSessionPasswords,
       availabilityZone: config.availabilityZone,
       multiRead: config.multiRead,
     },
@@ -87,7 +89,7 @@ export function createContext(options: ContextOptions): ServerContext {
     secrets,
     sasl: options.sasl ?? null,
     sendQueue: new SendQueue(replica.turn),
-    childLists: new ChildListCache(state.tree, memory.childListBytes),
+    childLists: new ChildListCache(state, memory.childListBytes, options.cachedChildrenMin),
     restores: new SlicedWorkQueue(replica.slices),
     largeReads: new LargeReadScheduler(replica, memory),
     pool: new OutputPool(config.maxUnreadBytes ?? memory.unreadBytes),

@@ -638,6 +638,7 @@ const ELSEWHERE: Readonly<Record<string, string>> = {
   'quoll.electionTimeoutMs': 'src/sim/scenarios/pace.test.ts',
   'quoll.heartbeatIntervalMs': 'src/sim/scenarios/pace.test.ts',
   'quoll.autoReplace': 'src/sim/scenarios/reconciler.test.ts',
+  'quoll.zookeeperSessionPasswords': 'test/release/session-passwords.mjs',
   'quoll.takeOver': 'src/sim/scenarios/take-over.test.ts',
   'quoll.firstInstall': 'src/sim/scenarios/take-over-guards.test.ts',
   'quoll.ignoreDigest': 'src/sim/scenarios/take-over-guards.test.ts',

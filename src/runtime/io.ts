@@ -110,6 +110,8 @@ export interface TestSettings {
   readonly shrinkTuning?: ShrinkTuning;
   /** Absent: the defaults. Small values make even a few watch events wait for slices. */
   readonly watchTuning?: WatchTuning | undefined;
+  /** Absent: the default. With 1, even short lists of children are cached. */
+  readonly cachedChildrenMin?: number | undefined;
   /** Message sizes between replicas; absent: the defaults. */
   readonly messageSizes?: MessageSizes;
   /** Lets the simulator corrupt the entries in memory. */

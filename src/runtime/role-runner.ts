@@ -64,6 +64,26 @@ export class RoleRunner {
     return { storage, recovered: await this.directory.recover(storage, this.io.stopped, written) };
   }
 
+  /**
+   * Recovers a formatted directory. Recovery repeats the last writes, which needs space on a
+   * copy-on-write file system. It waits for that space, because an exit would cause a crash loop.
+   */
+  async recoverWhenSpace(written?: State): ReturnType<RoleRunner['recover']> {
+    const { clock, logger, stopped } = this.io;
+    for (let isFirst = true; ; isFirst = false) {
+      try {
+        // A failed attempt may have applied entries to that state.
+        return await this.recover(null, isFirst ? written : undefined);
+      } catch (error) {
+        if (!isDiskError(error, 'ENOSPC')) throw error;
+        await this.closeStorage();
+        if (isFirst) logger.error({ error }, 'disk full: waiting to start; free disk space');
+      }
+      await sleep(clock, DISK_FULL_RETRY_MS);
+      stopped?.throwIfAborted();
+    }
+  }
+
   /** Starts the first instance. */
   async start(storage: Storage, recovered: Recovered): Promise<void> {
     let current = { storage, recovered };

@@ -128,7 +128,7 @@ export class ServerProcess implements RunningServer {
   async start(): Promise<void> {
     try {
       this.io.onStatus?.(this.status);
-      const volumeNotes = warnOfTemporaryVolumes(this.io, this.config);
+      const volumeNotes = await warnOfTemporaryVolumes(this.io, this.config);
       this.status.report(() => volumeNotes);
       await this.loadCredentials();
       const unusedData = await checkPackagedDirectories(this.config, this.io);

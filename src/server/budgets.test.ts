@@ -14,6 +14,7 @@ import {
   set,
   times,
 } from './output/large-replies.test-helper.ts';
+import { recordEncodedNames } from './output/listings.test-helper.ts';
 import { WRITE_COST_BYTES } from './output/send-queue.ts';
 import { replies, request } from './server.test-helper.ts';
 import type { TestServer } from './test-server.test-helper.ts';
@@ -59,16 +60,16 @@ describe('copies, allocations and socket writes', () => {
     expect(meter.bufferBytes).toBeLessThan(110_000);
   });
 
-  it('a child list is encoded once per change, for all consumers', () => {
+  it('each name of a child list is encoded once, for all consumers', () => {
     const server = serverAfter(...family('/p', 500, 400));
     const { meter, sendAll } = meteredClients(server, 100);
-    const encodings = vi.spyOn(server.state.tree, 'writeChildren');
+    const encoded = recordEncodedNames();
     for (const name of 'abc') {
       server.exchange(server.client(), create(`/p/${name}`));
       sendAll(list('/p'));
       server.clock.settle();
     }
-    expect([encodings.mock.calls.length, meter.writes]).toEqual([3, 300]);
+    expect([encoded, meter.writes]).toEqual([[501, 1, 1], 300]);
     expect(meter.bufferBytes).toBeLessThan(5 * 202_000);
   });
 
@@ -161,7 +162,7 @@ describe('one event loop turn', () => {
   it('encodes one long list for a client that alternates writes and listings', () => {
     const server = serverAfter(...family('/p', 4_096, 4));
     const { sendAll } = meteredClients(server, 1);
-    const encodings = vi.spyOn(server.state.tree, 'writeChildren').mock.calls;
+    const encodings = vi.spyOn(server.context.childLists, 'namesOf').mock.calls;
     sendAll(...times(5, (i) => [create(`/p/${i}`), list('/p')]).flat());
     const perTurn = times(50, () => {
       const before = encodings.length;

@@ -56,6 +56,8 @@ export interface ServerLimits {
   readonly linearizableReads: boolean;
   /** ClickHouse Keeper's opcodes, handshakes and feature flags are served. */
   readonly keeperExtensions: boolean;
+  /** New sessions get the passwords that ZooKeeper derives from their ids. */
+  readonly zooKeeperSessionPasswords: boolean;
   /** The data of `/keeper/availability_zone`. */
   readonly availabilityZone: string | null;
   readonly multiRead: MultiReadLimits;

@@ -5,6 +5,7 @@ import { silentLogger } from '../io/logger.ts';
 import { OP_BACKUP } from '../protocol/backup.ts';
 import { Err, Op } from '../protocol/constants.ts';
 import { Session } from './keeper/keeper.test-helper.ts';
+import { LISTINGS } from './output/listings.test-helper.ts';
 import { A, auth, B, Shared } from './policy/shared.test-helper.ts';
 import { request } from './server.test-helper.ts';
 
@@ -22,15 +23,17 @@ it("a connection's tenant follows the policy and the connection's identities", (
   expect(code()).toBe(Err.ok);
 });
 
-it('a long list of children is not shared with a tenant that may see only a part', () => {
-  const server = new Shared({});
-  server.apply({}, { '/n/0': { access: { a: 'cr' } } });
-  const [a, b] = [new Session(server, A), new Session(server, B)];
-  for (let i = 0; i < 100; i++) a.create(`/n/${i}`);
-  const counts = [b, a, b, a].map((one) => read(one, Op.getChildren, '/n').body.children.length);
-  expect(counts).toEqual([99, 100, 99, 100]);
-  expect(server.context.childLists.bytes).toBeGreaterThan(0);
-});
+it.each(LISTINGS)(
+  'a cached list is not shared with a tenant that may see a part: %s',
+  (_, list) => {
+    const server = new Shared({});
+    server.apply({}, { '/n/0': { access: { a: 'cr' } } });
+    const [a, b] = [new Session(server, A), new Session(server, B)];
+    for (let i = 0; i < 100; i++) a.create(`/n/${i}`);
+    expect([b, a, b, a].map((one) => list(one, '/n').length)).toEqual([99, 100, 99, 100]);
+    expect(server.context.childLists.bytes).toBeGreaterThan(0);
+  },
+);
 
 it('use is recorded for each address and identity', () => {
   const server = new Shared({});

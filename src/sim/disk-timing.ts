@@ -23,6 +23,8 @@ const BYTES_PER_US = 1_000;
 export interface DiskSpeed {
   /** 1 is a good disk; 100 is one about to fail. */
   slowness: number;
+  /** The rate at which snapshots are written, if they have a slower volume than the log. */
+  snapshotBytesPerSecond?: number | undefined;
   /** While the disk is stalled: the operations that wait for it. */
   stalled?: (() => void)[] | undefined;
 }
@@ -39,8 +41,10 @@ export function stall(speed: DiskSpeed): () => void {
 
 /** Completes each disk operation in `process`, after a random latency. */
 export function timedBy(process: SimProcess, prng: Prng, speed: DiskSpeed): Schedule {
-  return (task, operation, bytes) => {
-    const meanUs = (BASE_US[operation] + bytes / BYTES_PER_US) * speed.slowness;
+  return (task, operation, bytes, path) => {
+    const rate = path.endsWith('.qsnap.tmp') ? speed.snapshotBytesPerSecond : undefined;
+    const bytesPerUs = rate === undefined ? BYTES_PER_US : rate / 1_000_000;
+    const meanUs = (BASE_US[operation] + bytes / bytesPerUs) * speed.slowness;
     const begin = (): void =>
       void process.schedule(meanUs / 2 + prng.exponential(meanUs / 2), task);
     if (speed.stalled === undefined) begin();

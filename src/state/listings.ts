@@ -10,10 +10,11 @@ import { visibleChildren, writeNames } from './policy/children.ts';
 import { admit } from './policy/refusal.ts';
 import { type PolicyTrieNode, SEE } from './policy/trie-node.ts';
 import type { State } from './state.ts';
-import type { ReadCaller } from './state-reader.ts';
+import type { BodyWriter, ReadCaller } from './state-reader.ts';
 import type { Row } from './tree/layout.ts';
 
 const STAT_BYTES = 68;
+const LENGTH_BYTES = 4;
 /** What visiting a znode counts towards the limit, whether or not the reply lists it. */
 const VISIT_BYTES = 16;
 
@@ -39,15 +40,18 @@ export class KeeperListings {
   private readonly bytesMax: number;
   private readonly state: State;
   private readonly caller: ReadCaller;
+  /** It must write everything to `out`, because a listing above the limit is taken back. */
+  private readonly bodies: BodyWriter;
   /** By ACL id. An ACL can be long, and many children share one. */
   private readonly readable = new Map<number, boolean>();
   /** Of the path that was opened last; null without a policy. */
   private trieNode: PolicyTrieNode | null = null;
 
-  constructor(state: State, caller: ReadCaller, bytesMax: number = KEEPER_READ_BYTES_MAX) {
+  constructor(state: State, caller: ReadCaller, bodies: BodyWriter, bytesMax: number) {
     this.bytesMax = bytesMax;
     this.state = state;
     this.caller = caller;
+    this.bodies = bodies;
   }
 
   get isOverLimit(): boolean {
@@ -116,7 +120,7 @@ export class KeeperListings {
     return Err.ok;
   }
 
-  /** Writes the names and the parent's Stat, and returns the children that it named. */
+  /** Writes the names and the parent's Stat. Returns the named children if they are to be read. */
   private select(path: Uint8Array, options: KeeperListOptions, out: Writer): Row[] | number {
     const { tree } = this.state;
     const { filter, withStat, withData } = options;
@@ -132,10 +136,10 @@ export class KeeperListings {
       for (const row of visible) this.spentBytes += VISIT_BYTES + tree.nameLength(row);
       return this.isOverLimit ? Err.marshallingError : this.writeList(parent, visible, out);
     }
+    if (!readsChildren) return this.writeAllNames(parent, out) ? rows : Err.marshallingError;
     for (let row = tree.firstChild(parent); row !== 0; row = tree.nextSibling(row)) {
       this.spentBytes += VISIT_BYTES;
-      if (readsChildren && !this.may(Perm.read, row, this.placeOf(trieNode, row)))
-        return Err.noAuth;
+      if (!this.may(Perm.read, row, this.placeOf(trieNode, row))) return Err.noAuth;
       if (filter === ListFilter.all || filter === this.filterOf(row)) {
         rows.push(row);
         this.spentBytes += tree.nameLength(row) + (withStat ? STAT_BYTES : 0);
@@ -146,6 +150,20 @@ export class KeeperListings {
       if (this.isOverLimit) return Err.marshallingError;
     }
     return this.writeList(parent, rows.reverse(), out);
+  }
+
+  /** As getChildren2 does. False if that exceeds the limit. */
+  private writeAllNames(parent: Row, out: Writer): boolean {
+    const { tree } = this.state;
+    const count = tree.childCount(parent);
+    this.spentBytes += count * VISIT_BYTES;
+    if (this.isOverLimit) return false;
+    const from = out.at;
+    this.bodies.writeChildren(parent, out);
+    this.spentBytes += out.at - from - (count + 1) * LENGTH_BYTES;
+    if (this.isOverLimit) out.cut(from);
+    else tree.writeStat(parent, out);
+    return !this.isOverLimit;
   }
 
   private writeList(parent: Row, rows: Row[], out: Writer): Row[] {

@@ -57,6 +57,7 @@ function addOptionalParts(status: ProcessStatus): void {
     admission: () => ({
       conflicts: [],
       isRolledBack: false,
+      isRemoved: false,
       unlisted: [],
       unreached: [],
       duplicates: [],

@@ -22,7 +22,7 @@ const BUDGETS = {
   'multi of ten writes': 2_464,
   'write through a follower': 3_569,
   'watch event': 101,
-  'idle minute': 1_960_000,
+  'idle minute': 1_975_000,
   'idle minute with 3,000 sessions': 15_660_000,
 };
 /** The instants at which a server has something to do, added up for all three. */

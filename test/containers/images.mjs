@@ -8,7 +8,9 @@ import {
   DROP_IN_IMAGE,
   environment,
   IMAGE,
+  IMAGE_0_8,
   PAUSE_IMAGE,
+  RELEASED_DROP_IN_IMAGE,
   RELEASED_IMAGE,
   SYSTEMD_IMAGE,
   scratch,
@@ -71,12 +73,15 @@ export async function buildImage() {
   await buildQuoll(IMAGE, projectRoot);
 }
 
-/** Both targets, which share their layers, and the last image without other images' directories. */
+/** Both targets, which share their layers, of this version and the latest release, and 0.8.0. */
 export async function buildImageVariants() {
   await buildBaseImage();
   await buildQuoll(IMAGE, projectRoot, '--layers=true');
   await buildQuoll(DROP_IN_IMAGE, projectRoot, '--layers=true', '--target=drop-in');
-  await buildQuoll(RELEASED_IMAGE, buildRelease('775882bf').root);
+  const { root } = buildRelease();
+  await buildQuoll(RELEASED_IMAGE, root, '--layers=true');
+  await buildQuoll(RELEASED_DROP_IN_IMAGE, root, '--layers=true', '--target=drop-in');
+  await buildQuoll(IMAGE_0_8, buildRelease('775882bf').root);
 }
 
 /** A Debian host with systemd, rpm, needrestart and ZooKeeper's service, and without Node.js. */

@@ -9,17 +9,25 @@ let count = 0;
 
 /**
  * `volumes` maps each mount point to `named`, to `bind` for a new host directory, or to a host path.
- * The containers share the suite's network.
+ * By default, the containers share the suite's network.
  */
 export class Service {
   name = `service-${++count}`;
 
-  constructor({ image = IMAGE, env = {}, volumes = {}, flags = [], port = 2181 }) {
-    Object.assign(this, { image, env, volumes: { ...volumes }, flags, port });
+  constructor({
+    image = IMAGE,
+    env = {},
+    volumes = {},
+    flags = [],
+    port = 2181,
+    network = 'host',
+    host = '127.0.0.1',
+  }) {
+    Object.assign(this, { image, env, volumes: { ...volumes }, flags, port, network, host });
   }
 
   get address() {
-    return `127.0.0.1:${this.port}`;
+    return `${this.host}:${this.port}`;
   }
 
   /**
@@ -43,7 +51,7 @@ export class Service {
     for (const point of Object.keys(this.volumes)) {
       flags.push(`--volume=${await this.sourceOf(point)}:${point}`);
     }
-    return ['--network=host', '--pull=never', ...flags, ...this.flags, this.image];
+    return [`--network=${this.network}`, '--pull=never', ...flags, ...this.flags, this.image];
   }
 
   /** Runs a command in a container of its own, as "compose run --rm" does. */

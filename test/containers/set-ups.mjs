@@ -19,12 +19,15 @@ import {
   DROP_IN_IMAGE,
   environment,
   IMAGE,
+  IMAGE_0_8,
   podman,
+  RELEASED_DROP_IN_IMAGE,
   RELEASED_IMAGE,
   scratch,
   until,
   write,
 } from './podman.mjs';
+import { testPods } from './pods.mjs';
 import { Service } from './service.mjs';
 import { confluent, SET_UPS } from './set-up-table.mjs';
 import { Writer, withClient } from './writer.mjs';
@@ -52,14 +55,18 @@ async function derive(image, instructions) {
 }
 
 async function chownVolumes(service, uid = 1000) {
-  for (const point of Object.keys(service.volumes))
-    chownSync(await service.sourceOf(point), uid, 0);
+  for (const [point, kind] of Object.entries(service.volumes)) {
+    // Several tests mount the same host file, which must remain root's.
+    if (!kind.startsWith('/')) chownSync(await service.sourceOf(point), uid, 0);
+  }
 }
 
 async function assertDirectories(service, [dataDir, dataLogDir] = ['/data', '/datalog']) {
   const names = await service.exec('ls', `${dataDir}/quoll`, `${dataLogDir}/quoll/log`);
   assert(names.includes('superblock') && names.includes('.qlog'), names);
 }
+
+testPods();
 
 for (const [name, row] of Object.entries(SET_UPS)) {
   const { image = IMAGE, derived, warns } = row;
@@ -78,31 +85,42 @@ for (const [name, row] of Object.entries(SET_UPS)) {
     await assertHas(service, '/first');
   });
 
-  test(`upgrade and rollback: ${name}`, async () => {
-    const released = await derive(RELEASED_IMAGE, derived);
-    const service = new Service({ ...row, image: released });
-    await chownVolumes(service, row.owner);
-    await service.up(SERVES);
-    await create(service, '/old');
-    await service.recreate(await derive(image, derived));
-    if (warns) assert.match(await service.log(), warns);
-    await assertDirectories(service, row.uses);
-    await assertHas(service, '/old');
-    await create(service, '/new');
-    await service.recreate(released, SERVES);
-    await assertHas(service, '/new');
-  });
+  const latest = image === DROP_IN_IMAGE ? RELEASED_DROP_IN_IMAGE : RELEASED_IMAGE;
+  for (const base of [IMAGE_0_8, latest])
+    test(`upgrade from ${base} and rollback: ${name}`, async () => {
+      const released = await derive(base, derived);
+      const service = new Service({ ...row, image: released });
+      if (base === IMAGE_0_8 || row.isChowned) await chownVolumes(service, row.owner);
+      await service.up(SERVES);
+      await create(service, '/old');
+      await service.recreate(await derive(image, derived));
+      if (warns) assert.match(await service.log(), warns);
+      await assertDirectories(service, row.uses);
+      await assertHas(service, '/old');
+      await create(service, '/new');
+      await service.recreate(released, SERVES);
+      await assertHas(service, '/new');
+    });
 }
 
 test('a link that no longer replaces a directory does not lead to an empty tree', async () => {
   const link = 'RUN ln -s /mnt /var/lib/zookeeper';
-  const image = await derive(RELEASED_IMAGE, link);
+  const image = await derive(IMAGE_0_8, link);
   const service = new Service({ ...confluent, image, volumes: { '/mnt': 'bind' } });
   await chownVolumes(service);
   await service.up(SERVES);
+  await create(service, '/old');
   await service.down();
+  // These outlive the refused container, and must not keep the corrected one from its data.
+  Object.assign(service.volumes, { '/conf': 'named', '/data': 'named' });
   service.image = await derive(IMAGE, link);
-  await service.up(/error: the link \/var\/lib\/zookeeper\/mnt is inside/);
+  await assert.rejects(service.run(), {
+    code: 2,
+    stderr: /the link \/var\/lib\/zookeeper\/mnt is inside/,
+  });
+  service.image = await derive(IMAGE, link.replace('RUN', 'RUN rm -r /var/lib/zookeeper &&'));
+  await service.up();
+  await assertHas(service, '/old');
 });
 
 test('client containers connect, also with the variables of a link', async () => {
@@ -160,6 +178,17 @@ test("drop-in changes only root's files, follows no link, and gives up root", as
   await podman('restart', service.name);
   await until('it warns', async () => /cannot write to dataLogDir/.test(await service.log()));
   assert.deepEqual(owners(), [1000, 1000, 1001, 0, 0, 0]);
+});
+
+test("drop-in runs as the owner of another user's directory", async () => {
+  const service = new Service({ image: DROP_IN_IMAGE, volumes: { '/data': 'bind' } });
+  await chownVolumes(service, 1001);
+  await service.up();
+  assert.match(await service.exec('cat', '/proc/1/status'), /^Uid:(\t1001){4}$/m);
+  assert.match(await service.exec('zkServer.sh', 'status'), /^Mode: standalone$/m);
+  await create(service, '/first');
+  await service.recreate(DROP_IN_IMAGE);
+  await assertHas(service, '/first');
 });
 
 test('drop-in gives up root for a server that a shell starts', async () => {

@@ -57,6 +57,7 @@ const steps = {
 
   async "the preflight and the take-over warn of the package's directory"() {
     for (const output of await onAll(prepare)) assert.match(output, IN_PACKAGE);
+    await assert.rejects(onServer('zk1', move), { stdout: /ZooKeeper is running/ });
     await onAll(takeOver);
     await assertNothingIsLost();
     for (const host of hosts) assert.match(await logOf(host, 'quoll-take-over'), IN_PACKAGE);
@@ -67,14 +68,25 @@ const steps = {
     await onServer('zk1', 'systemctl stop quoll-take-over; systemctl start quoll');
     const stdout = /taken over.*in \/var\/lib\/zookeeper/;
     await assert.rejects(onServer('zk1', purge), { stdout });
-    await assert.rejects(onServer('zk1', move), { stdout: /Check both/ });
+    await assert.rejects(onServer('zk1', move), { stdout: /both this directory and/ });
     // The advice of the warning.
     await onServer('zk1', `systemctl stop quoll; mv /var/lib/quoll/quoll /root\n${takeOver}`);
     await assertNothingIsLost();
   },
 
-  async 'each server moves to its own directories'() {
-    for (const host of hosts) {
+  async 'the move refuses a full disk, and a stop that would cost the quorum'() {
+    const small =
+      'mount -t tmpfs -o size=64k none /var/lib/quoll; trap "umount /var/lib/quoll" EXIT';
+    await assert.rejects(onServer('zk2', `${small}\n${move}`), { stdout: /the copy needs/ });
+    await onServer('zk3', 'systemctl stop quoll-take-over');
+    await assert.rejects(onServer('zk1', move), { code: 4, stdout: /not safe to stop/ });
+  },
+
+  async 'each server moves to its own directories, and a second run does no harm'() {
+    // A rename cannot cross a mount point, so this server's data is copied.
+    await onServer('zk2', 'mount --bind /var/lib/quoll /var/lib/quoll');
+    for (const host of hosts.toReversed()) {
+      assert.match(await onServer(host, move), host === 'zk2' ? /verify the copy/ : /^ +move /m);
       await onServer(host, move);
       await assertNothingIsLost();
     }

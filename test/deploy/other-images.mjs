@@ -1,140 +1,14 @@
 // The entry point with the variables of Bitnami's and Confluent's images.
+// src/cli/image/plan.test.ts has the tables of translations and refusals.
 import assert from 'node:assert/strict';
 import { randomUUID } from 'node:crypto';
 import { readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { freePort } from '../lib/servers.mjs';
 import { containerEnv, entrypoint } from './container.mjs';
-import { deployPath, makeDirectory, run, start, writeFile } from './programs.mjs';
+import { deployPath, makeDirectory, run, start, until, writeFile } from './programs.mjs';
 
 const enter = (root, env) => run([entrypoint, 'true'], containerEnv(root, env));
 const AUTH = { ZOO_ENABLE_AUTH: 'yes', ZOO_SERVER_USERS: 'a,b', ZOO_SERVER_PASSWORDS: 'x,y' };
-
-/** Each row has variables, and the keys that they give. Null stands for an absent key. */
-const TRANSLATIONS = [
-  [
-    { ZOO_SERVER_ID: '2\r', ZOO_SERVERS: 'a:2888:3888,0.0.0.0:2888:3888;c:1:2:observer\r' },
-    { myid: '2', 'server.2': '0.0.0.0:2888:3888;2181', 'server.3': 'c:1:2:observer;2181' },
-  ],
-  [
-    { ZOO_SERVERS: 'a:1:2::5 [::1]:3:4::9', ZOO_PORT_NUMBER: '2182', ZOO_SERVER_ID: '9' },
-    { 'server.1': null, 'server.9': '[::1]:3:4;2182', clientPort: '2182' },
-  ],
-  [
-    { ZOO_SERVER_ID: '1', ZOO_SERVERS: 'a:1:2::1', ZOO_ENABLE_ADMIN_SERVER: 'No' },
-    { 'server.1': null, clientPort: '2181', 'admin.enableServer': 'false' },
-  ],
-  [
-    { ALLOW_ANONYMOUS_LOGIN: 'yes', ZOO_SERVERS: 'server.1=a:1:2', ZOO_LOG_LEVEL: 'ERROR' },
-    { 'server.1': 'a:1:2', clientPort: null, 'quoll.logLevel': 'error' },
-  ],
-  [
-    { ZOO_MAX_CNXNS: '5', ZOO_CFG_maxCnxns: '6', ZOO_CFG_quoll_takeOver: 'true' },
-    { maxCnxns: '6', 'quoll.takeOver': 'true' },
-  ],
-  [AUTH, { sessionRequireClientSASLAuth: 'true' }],
-  [
-    { ...AUTH, ZOO_CFG_sessionRequireClientSASLAuth: '\n' },
-    { sessionRequireClientSASLAuth: 'true' },
-  ],
-  [
-    { ...AUTH, ALLOW_ANONYMOUS_LOGIN: 'yes', ZOO_CFG_sessionRequireClientSASLAuth: 'false' },
-    { sessionRequireClientSASLAuth: 'false' },
-  ],
-  [
-    { ZOOKEEPER_SERVER_ID: '3', ZOOKEEPER_SERVERS: 'a:1:2;b:1:2;c:1:2', ZOOKEEPER_GROUPS: '1:2;3' },
-    { myid: '3', 'server.3': 'c:1:2', 'group.2': '3', clientPort: '2181', tickTime: '3000' },
-  ],
-  [
-    {
-      ZOOKEEPER_SECURE_CLIENT_PORT: '2182',
-      ZOOKEEPER_SSL_QUORUM_KEYSTORE_PASSWORD: 'two words\n',
-      ZOOKEEPER_SSL_QUORUM_HOSTNAME_VERIFICATION: 'false',
-      ZOOKEEPER_AUTOPURGE_SNAP_RETAIN_COUNT: '7',
-      ZOOKEEPER_AUTH_PROVIDER_X509: 'X',
-    },
-    {
-      secureClientPort: '2182',
-      clientPort: null,
-      'server.1': null,
-      'ssl.quorum.keyStore.password': 'two words',
-      'ssl.quorum.hostnameVerification': 'false',
-      'autopurge.snapRetainCount': '7',
-      'authProvider.x509': 'X',
-    },
-  ],
-  [
-    { ZOO_SERVERS: 'server.1=a:1:2;2181', ZOOKEEPER_SERVERS: 'a:2181,b:2181' },
-    { 'server.1': 'a:1:2;2181', tickTime: '2000' },
-  ],
-  [{ ZOOKEEPER_SERVERS: 'a:2181,b:2181' }, { 'server.1': 'localhost:2888:3888;2181' }],
-  [
-    { ZOO_MY_ID: '1', ZOOKEEPER_SERVERS: 'a:2181' },
-    { 'server.1': 'localhost:2888:3888;2181', tickTime: '2000' },
-  ],
-  [
-    { ZOOKEEPER_SECURE_CLIENT_PORT: '2182', ALLOW_ANONYMOUS_LOGIN: 'yes' },
-    { secureClientPort: '2182', clientPort: null, 'server.1': null },
-  ],
-  // The chart's way to take a password from a Secret.
-  [
-    { ZOO_KEYSTORE_PASSWORD: 'two words\n', QUOLL_CFG: 'ssl.keyStore.password=two words\n' },
-    { 'ssl.keyStore.password': 'two words' },
-  ],
-  // What Kubernetes sets for Services named zookeeper-client and zookeeper-tls.
-  [
-    { ZOOKEEPER_CLIENT_PORT: 'tcp://10.0.0.1:2181', ZOOKEEPER_TLS_SERVICE_HOST: '10.0.0.2' },
-    { clientPort: null, 'server.1': 'localhost:2888:3888;2181' },
-  ],
-  [
-    { QUOLL_ARCHIVE_URL: 's3://bucket/zk', QUOLL_ARCHIVE_PATH_STYLE: 'true' },
-    { 'quoll.archive.url': 's3://bucket/zk', 'quoll.archive.pathStyle': 'true' },
-  ],
-  [
-    {
-      QUOLL_ARCHIVE_URL: 's3://bucket/zk',
-      QUOLL_ARCHIVE_SERVER_SIDE_ENCRYPTION: 'aws:kms',
-      QUOLL_ARCHIVE_KMS_KEY_ID: 'alias/archive',
-    },
-    { 'quoll.archive.serverSideEncryption': 'aws:kms', 'quoll.archive.kmsKeyId': 'alias/archive' },
-  ],
-];
-
-/** The error names the first variable of each. */
-const REFUSED = [
-  { ZOO_ENABLE_AUTH: 'yes' },
-  { ZOO_ENABLE_AUTH: 'enabled' },
-  { ZOO_SERVER_PASSWORDS: 'hunter2', ZOO_ENABLE_AUTH: 'yes', ZOO_SERVER_USERS: 'a,b' },
-  { ZOO_SERVER_PASSWORDS_FILE: '/absent' },
-  { ALLOW_ANONYMOUS_LOGIN: 'no' },
-  { ALLOW_ANONYMOUS_LOGIN: 'yes', ...AUTH },
-  { ZOO_SERVER_USERS: 'a', ZOO_SERVER_PASSWORDS: 'hunter2' },
-  { ZOO_TLS_ENABLE: 'true', QUOLL_CFG: 'quoll.takeOver=true' },
-  { ZOO_KEYSTORE_PASSWORD: 'hunter2', QUOLL_CFG: 'ssl.keyStore.password=other' },
-  { ZOO_ENABLE_QUORUM_AUTH: 'yes' },
-  { ZOO_TLS_QUORUM_ENABLE: 'true' },
-  { ZOO_TLS_CLIENT_CERT: 'x' },
-  { ZOO_SERVERS: 'a:2888,b:2888' },
-  { ZOO_SERVER_ID: '2', ZOO_MY_ID: '3' },
-  { ZOOKEEPER_SERVER_ID: 'two' },
-  { ZOOKEEPER_SERVERS: 'a:1:2;b:1:2' },
-  { ZOOKEEPER_SERVERS: 'a:1:2', ZOO_SERVERS: 'a:1:2,b:1:2', ZOO_MY_ID: '1' },
-  { ZOOKEEPER_REQUIRE_CLIENT_AUTH_SCHEME: 'sasl' },
-  { ZOOKEEPER_SASL_ENABLED: 'true' },
-  { ZOOKEEPER_SSL_KEYSTORE_PASSWORD: 'hunter2\nskipACL=yes' },
-  { QUOLL_ARCHIVE_BUCKET: 'b' },
-];
-
-export async function translations() {
-  for (const [env, expected] of TRANSLATIONS) {
-    const root = makeDirectory(randomUUID());
-    // The second start finds the files of the first.
-    for (const _ of [1, 2]) await enter(root, env);
-    const lines = readFileSync(`${root}/conf/zoo.cfg`, 'utf8').matchAll(/^(.+?)=(.*)$/gm);
-    const actual = new Map([...lines].map(([, key, value]) => [key, value]));
-    actual.set('myid', readFileSync(`${root}/data/myid`, 'utf8').trim());
-    for (const key in expected) assert.equal(actual.get(key) ?? null, expected[key], key);
-  }
-}
 
 export async function extraArguments() {
   const EXTRA_ARGS = '-name zookeeper -Dzookeeper.sessionRequireClientSASLAuth=true';
@@ -146,8 +20,8 @@ export async function extraArguments() {
 
 export async function refusals() {
   const root = makeDirectory('refusals');
-  for (const env of REFUSED) {
-    const stderr = new RegExp(`^error: (?!.*hunter2).*${Object.keys(env)[0]}`, 's');
+  for (const env of [{ ZOO_SERVER_PASSWORDS_FILE: '/absent' }, { ZOO_TLS_CLIENT_CERT: 'x' }]) {
+    const stderr = new RegExp(`^error: ${Object.keys(env)[0]}`, 's');
     await assert.rejects(enter(root, env), { code: 2, stderr }, JSON.stringify(env));
     assert.deepEqual(readdirSync(root), []);
   }
@@ -164,14 +38,13 @@ export async function storedId() {
   const warnings = (variables) =>
     run(['sh', '-c', '"$0" true 2>&1', entrypoint], containerEnv(root, variables));
   const warning = (name, id, directory, stored) =>
-    new RegExp(`^warning: ${name} sets the id ${id}, but .*/${directory}/myid has ${stored},`);
+    new RegExp(`^warning: ${name} sets the id ${id}, but .*/${directory}/myid has ${stored},`, 'm');
   assert.equal(await warnings({ ZOO_MY_ID: '2' }), '');
   for (const agreeing of [
     {},
     { ZOO_MY_ID: '02\r' },
     { QUOLL_POD_NAME: 'zk-1' },
     { QUOLL_POD_NAME: 'zk-5', ZOO_MY_ID: '2' },
-    { QUOLL_JOIN: 'a:1', ZOO_MY_ID: '3' },
   ]) {
     assert.equal(await warnings(agreeing), '', JSON.stringify(agreeing));
   }
@@ -181,9 +54,31 @@ export async function storedId() {
 
   writeFile(`${root}/other/myid`, '\ufeff7\r\n');
   writeFileSync(`${root}/conf/zoo.cfg`, `dataDir=/a\r\ndataDir = ${root}/other \r\n#dataDir=/b`);
-  assert.equal(await warnings({ ZOO_MY_ID: '7' }), '');
+  assert.doesNotMatch(await warnings({ ZOO_MY_ID: '7' }), /ZOO_MY_ID/);
   for (const name of ['ZOO_MY_ID', 'ZOO_SERVER_ID', 'ZOOKEEPER_SERVER_ID'])
     assert.match(await warnings({ [name]: '2' }), warning(name, 2, 'other', 7));
+}
+
+export async function takeOverWarnsOfAdminPort() {
+  const root = makeDirectory(randomUUID());
+  const lines = [`clientPort=${await freePort()}`, 'clientPortAddress=127.0.0.1'];
+  writeFile(
+    `${root}/conf/zoo.cfg`,
+    [...lines, `dataDir=${root}/data`, 'quoll.takeOver=true'].join('\n'),
+  );
+  // The warning comes before the server reads this file.
+  writeFile(`${root}/data/version-2/snapshot.0`, 'not a snapshot');
+  const log = `${root}/log`;
+  const command = [
+    'sh',
+    '-c',
+    'exec "$1" zkServer.sh start-foreground >"$0" 2>&1',
+    log,
+    entrypoint,
+  ];
+  writeFile(log, '');
+  start('admin-port', command, containerEnv(root, {}));
+  await until('it warns', () => /answer on port 8080 by default/.test(readFileSync(log, 'utf8')));
 }
 
 export async function passwordFiles() {

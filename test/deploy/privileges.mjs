@@ -1,7 +1,6 @@
 // What root does with files that the server's user can change. Needs root.
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
-import { blocksOf } from '../lib/manual.mjs';
 import { imageEnv } from './container.mjs';
 import { deployPath, makeDirectory, run } from './programs.mjs';
 
@@ -11,7 +10,7 @@ async function inImage(script, env = {}) {
   const unshare = ['unshare', '--mount', '--pid', '--net', '--fork', 'bash'];
   const args = [`${import.meta.dirname}/image-root.sh`, makeDirectory('root'), deployPath('.')];
   const variables = { ...imageEnv, QUOLL_IMAGE: 'drop-in', ...env };
-  return (await run([...unshare, ...args, script], variables)).trim();
+  return (await run([...unshare, ...args, process.execPath, script], variables)).trim();
 }
 
 export async function scriptsDropRoot() {
@@ -41,8 +40,109 @@ export async function wrappedStart() {
       assert.equal(await inImage(script, env), 'serve as 1000');
     }
   }
+  const initialize = 'volume /data; zkServer-initialize.sh >&2 || true; owners /data';
+  assert.equal(await inImage(initialize), '1000');
   assert.equal(await inImage('quoll get serve'), 'get as 0');
   assert.equal(await inImage('quoll serve', { QUOLL_IMAGE: 'default' }), 'serve as 0');
+}
+
+export async function ownersUid() {
+  const health = "echo 'id -u' >/conf/java.env; zkServer.sh status; zkCli.sh ls /";
+  for (const start of [START, "entrypoint.sh sh -c 'zkServer.sh start-foreground' >&2"]) {
+    const script = `volume /data; mount --bind /datalog /datalog; mkdir -p /data/a/b; : >/data/a/b/c
+      install -o 1002 /dev/null /data/kept; chown 1001 /data; ${start}
+      owners /conf{,/zoo.cfg} /datalog /data/{myid,a/b/c,kept}; ${health}`;
+    const expected = /^1001 1001 1001 1001 1001 1002(\n1001\n\S+ as 1001){2}$/;
+    assert.match(await inImage(script), expected);
+  }
+  const forged = "chmod 1777 /run; as 1000 sh -c 'echo 0 >/run/quoll-uid'; zkCli.sh";
+  assert.equal(await inImage(forged), 'shell as 1000');
+  const readOnly = `volume /data; chown 1001 /data; mount --bind -o ro /run /run; ${START}`;
+  await assert.rejects(inImage(readOnly), { code: 2, stderr: /--user 1001:0/ });
+}
+
+export async function commandChangesOwners() {
+  const prepare = 'volume /data; mount --bind /datalog /datalog; chown 1001 /data';
+  for (const commands of [
+    "entrypoint.sh sh -c 'chown -R 1000 /data /datalog && exec zkServer.sh start-foreground'",
+    "entrypoint.sh sh -c 'chown -R 1000 /data && exec zkServer.sh start-foreground'",
+    'entrypoint.sh chown -R 1000 /data; entrypoint.sh zkServer.sh start-foreground',
+  ]) {
+    assert.equal(await inImage(`${prepare}; ${commands}`), 'serve as 1000', commands);
+  }
+}
+
+export async function generatedFilesFollowUid() {
+  const env = { ZOO_ENABLE_AUTH: 'yes', ZOO_SERVER_USERS: 'a', ZOO_SERVER_PASSWORDS: 'b' };
+  const setgid = 'volume /conf; chown 1001:1001 /conf; chmod 2755 /conf';
+  for (const conf of ['true', 'volume /conf', 'volume /conf; chown 1001 /conf', setgid]) {
+    const script = `${conf}; mount --bind /data /data; volume /datalog; chown 1001 /datalog
+      entrypoint.sh sh -c 'zkServer.sh start-foreground'; find /conf /data ! -uid 1001`;
+    assert.equal(await inImage(script, env), 'serve as 1001', conf);
+  }
+  const mounted = `echo dataDir=/data >/mnt/zoo.cfg; chown 1000 /mnt/zoo.cfg; : >/conf/zoo.cfg
+    mount --bind /mnt/zoo.cfg /conf/zoo.cfg; volume /data; chown 1001 /data
+    ${START}; owners /conf{,/zoo.cfg}`;
+  assert.equal(await inImage(mounted), '1001 1000');
+}
+
+export async function misplacedLinkWritesNothing() {
+  const data = 'version-2/snapshot.1';
+  for (const [parent, below, env] of [
+    ['/var/lib/zookeeper', 'data', { ZOOKEEPER_CLIENT_PORT: '2181' }],
+    ['/bitnami', 'zookeeper/data', { ALLOW_ANONYMOUS_LOGIN: 'yes' }],
+  ]) {
+    const link = `install -D /dev/null /mnt/${below}/${data}; ln -s /mnt ${parent}`;
+    for (const start of [START, "entrypoint.sh sh -c 'zkServer.sh start-foreground'"]) {
+      const script = `${link}; ${start} 2>&1 || echo $?; find /conf /data -type f`;
+      assert.equal((await inImage(script, env)).split('\n').at(-1), '2');
+    }
+    assert.equal(await inImage(`${link}; entrypoint.sh echo ran; ls /conf`, env), 'ran');
+    // A script may remove the link and start a server, which must not lack its options.
+    const flags = `${link}; entrypoint.sh printenv KAFKA_OPTS || true`;
+    const secured = {
+      ...env,
+      ZOOKEEPER_CLIENT_PORT: '2181',
+      EXTRA_ARGS: '-Dzookeeper.sessionRequireClientSASLAuth=true',
+    };
+    assert.match(await inImage(flags, secured), /sessionRequireClientSASLAuth=true/);
+    const used = `${link}; install -D /dev/null /data/${data}; ${START}; ls /conf`;
+    assert.equal(await inImage(used, env), 'zoo.cfg');
+  }
+}
+
+export async function startScriptsAfterEntryPoint() {
+  const bitnami = "bash -c 'export ZOO_SERVER_ID=2; exec /entrypoint.sh /run.sh'";
+  assert.equal(await inImage(`entrypoint.sh ${bitnami}; cat /data/myid`), 'serve as 1000\n2');
+  const confluent = `volume /var/lib/zookeeper/data
+    entrypoint.sh bash -c 'export ZOOKEEPER_CLIENT_PORT=2181; exec /etc/confluent/docker/run' >&2
+    grep dataDir /conf/zoo.cfg`;
+  assert.equal(await inImage(confluent), 'dataDir=/var/lib/zookeeper/data');
+  const edited = "sh -c 'echo maxClientCnxns=0 >>/conf/zoo.cfg && exec /run.sh'";
+  assert.equal(await inImage(`entrypoint.sh ${edited} >&2; grep -c dataDir /conf/zoo.cfg`), '1');
+  for (const [path, command] of [
+    ['/run.sh', '/run.sh'],
+    ['/mnt/run.sh', 'bash /mnt/run.sh'],
+    ['/mnt/run.sh', `sh -c 'D=/mnt; sh "$D"/run.sh'`],
+  ]) {
+    assert.equal(await inImage(`echo ls /conf >${path}; entrypoint.sh ${command}`), 'zoo.cfg');
+  }
+}
+
+export async function rootIgnoresOptionsOfNode() {
+  const script = `echo 'require("fs").writeFileSync("/mnt/ran", "")' >/data/hook.js
+    ${START}; ls /mnt /tmp`;
+  const env = { NODE_OPTIONS: '--require=/data/hook.js', NODE_COMPILE_CACHE: '/tmp/cache' };
+  assert.equal(await inImage(script, env), '/mnt:\n\n/tmp:');
+}
+
+export async function clientsWriteNothing() {
+  const written = (command, env) => inImage(`entrypoint.sh ${command} >&2; ls /conf`, env);
+  for (const command of ['zkCli.sh ls /', 'quoll ls /', 'quoll backup f'])
+    assert.equal(await written(command), '', command);
+  assert.equal(await written('quoll lock /a true'), 'zoo.cfg');
+  assert.equal(await written('quoll ls --config /conf/zoo.cfg'), 'zoo.cfg');
+  assert.equal(await written('quoll ls', { QUOLL_CONFIG: '/conf/zoo.cfg' }), 'zoo.cfg');
 }
 
 export async function launcherKeepsVariables() {
@@ -84,7 +184,7 @@ export async function untrustedConfig() {
     assert.equal(await inImage(`${script}; ${START}; owners /mnt`), owner, change);
   }
   const env = { ZOO_DATA_LOG_DIR: '/opt/quoll/libexec' };
-  assert.equal(await inImage(`${START}; ls /opt/quoll`, env), 'bin\ndocker');
+  assert.equal(await inImage(`${START}; ls /opt/quoll`, env), 'bin\ndist\ndocker');
 }
 
 export async function hostLogs() {
@@ -115,113 +215,6 @@ export async function groupAdvice() {
       await assert.rejects(enter(user), { code: 2, stderr: /--group-add 0/ });
     await enter('setpriv --reuid=1001 --regid=1001 --groups=0');
   }
-}
-
-/** A derived image's "ln -s" puts its link inside a directory that the image has. */
-export async function misplacedLink() {
-  const home = '/var/lib/zookeeper';
-  for (const [link, stored, env, entry = 'quoll/snapshots'] of [
-    [home, 'data', { ZOOKEEPER_CLIENT_PORT: '2181' }],
-    [home, 'data', { ZOOKEEPER_CLIENT_PORT: '2181' }, 'version-2/snapshot.1'],
-    [home, 'data', { ZOOKEEPER_CLIENT_PORT: '2181' }, 'version-2/log.1'],
-    [home, '.', { ZOOKEEPER_CLIENT_PORT: '2181' }, '.'],
-    [`${home}/data`, '.', { ZOOKEEPER_CLIENT_PORT: '2181' }],
-    [`${home}/log`, '.', { ZOO_DATA_LOG_DIR: `${home}/log` }, '.'],
-    [home, 'data', { ZOO_CFG_EXTRA: `dataDir=${home}/data` }],
-    [home, '.', { ZOO_DATA_DIR: home }],
-    ['/bitnami', 'zookeeper/data', { ZOO_DATA_DIR: '/bitnami/zookeeper/data' }],
-  ]) {
-    const start = (change) => {
-      const script = `volume /mnt; mkdir -p /mnt/${stored}/${entry}; ${change}
-        ln -s /mnt ${link}; entrypoint.sh zkServer.sh start-foreground`;
-      return inImage(script, { ...env, QUOLL_IMAGE: 'default' });
-    };
-    await assert.rejects(start(''), { code: 2, stderr: new RegExp(`the link ${link}/mnt is`) });
-    assert.equal(await start(`rm -r ${link}`), 'serve as 0');
-  }
-  const linked = `volume /mnt; ln -s /mnt ${home}`;
-  const confluent = { ZOOKEEPER_CLIENT_PORT: '2181', QUOLL_IMAGE: 'default' };
-  const besideTheData = `${linked}; volume ${home}/data; entrypoint.sh zkServer.sh start-foreground`;
-  assert.equal(await inImage(besideTheData, confluent), 'serve as 0');
-  const refusal = { code: 2, stderr: /the link \S+ is inside/ };
-  for (const log of ['quoll', 'version-2']) {
-    const script = `${linked}; volume ${home}/data; mkdir -p /mnt/log/${log}; ${START}`;
-    await assert.rejects(inImage(script, confluent), refusal, log);
-    const named = { ...confluent, ZOO_DATA_LOG_DIR: '/mnt/log' };
-    assert.equal(
-      await inImage(`${script}; grep ^dataLogDir /conf/zoo.cfg`, named),
-      'dataLogDir=/mnt/log',
-    );
-  }
-  const withoutLauncher = `${linked}; entrypoint.sh node quoll.cjs serve /conf/zoo.cfg`;
-  for (const name of ['ZOO_DATA_DIR', 'ZOO_DATA_LOG_DIR']) {
-    const env = { [name]: home, QUOLL_IMAGE: 'default' };
-    await assert.rejects(inImage(withoutLauncher, env), refusal, name);
-  }
-}
-
-export async function misplacedLinkWithoutEntryPoint() {
-  const home = '/var/lib/zookeeper';
-  const serve = (setUp, args) => {
-    const script = `${setUp}; echo dataDir=${home}/data >/conf/zoo.cfg; cd ${home}; quoll serve ${args}`;
-    return inImage(script, { QUOLL_IMAGE: 'default' });
-  };
-  const linked = `volume /mnt; ln -s /mnt ${home}`;
-  const copied = `mkdir -p /copy/data/quoll; ln -s /copy ${home}`;
-  for (const [setUp, args] of [
-    [linked, '/conf/zoo.cfg'],
-    [linked, '--client-port 2181 /conf/zoo.cfg'],
-    [linked, `--data-dir ${home}/data`],
-    [linked, '--data-dir=data'],
-    [linked, `-DdataDir=${home}/data -DmaxCnxns=9`],
-    [linked, `-D dataDir=${home}/data`],
-    [copied, '/conf/zoo.cfg'],
-    [`mkdir /mnt/data; volume /mnt/data; ln -s /mnt ${home}`, '/conf/zoo.cfg'],
-    [`volume /mnt; ln -s ../../mnt ${home}`, '/conf/zoo.cfg'],
-    [`volume /mnt; ln -s /mnt/missing ${home}`, '/conf/zoo.cfg'],
-    [`${linked}; mkdir ${home}/data/version-2`, '/conf/zoo.cfg'],
-    [`volume ${home}; mkdir -p ${home}/data /mnt/data/quoll; ln -s /mnt ${home}`, '/conf/zoo.cfg'],
-    [
-      `volume ${home}; mkdir -p ${home}/data/version-2 /mnt/data/quoll; ln -s /mnt ${home}`,
-      '/conf/zoo.cfg',
-    ],
-    [`mkdir -p /var/lib/zk/data/quoll; ln -sr /var/lib/zk ${home}`, '/conf/zoo.cfg'],
-    [`mkdir -p /mnt/quoll/quoll; ln -s /mnt/quoll ${home}/data`, '/conf/zoo.cfg'],
-    [`mkdir -p /mnt/quoll/version-2; ln -s /mnt/quoll ${home}/data`, '/conf/zoo.cfg'],
-  ])
-    await assert.rejects(serve(setUp, args), { code: 2, stderr: /the link \S+ is inside/ }, args);
-  for (const [setUp, args] of [
-    [`rm -r ${home}; ${linked}`, '/conf/zoo.cfg'],
-    [linked, '/conf/zoo.cfg --data-dir /data'],
-    [`mkdir -p ${home}/1/quoll/snapshots`, `--data-dir ${home}/2`],
-    [`volume /mnt; mkdir /mnt/log; rmdir ${home}/log; ln -s /mnt/log ${home}/log`, '/conf/zoo.cfg'],
-    [`volume /mnt; echo 1 >/mnt/myid; ln -s /mnt/myid ${home}/data`, '/conf/zoo.cfg'],
-    [`volume /mnt; ln -s /mnt/myid ${home}/data`, '/conf/zoo.cfg'],
-    [`volume /mnt; mkdir -p /mnt/quoll/snapshots; ln -s /mnt/quoll ${home}/data`, '/conf/zoo.cfg'],
-    [`volume ${home}; mkdir -p {${home},/mnt}/data/quoll; ln -s /mnt ${home}`, '/conf/zoo.cfg'],
-    [`volume ${home}; mkdir -p {${home},/mnt}/data/version-2; ln -s /mnt ${home}`, '/conf/zoo.cfg'],
-    [`ln -s /certs ${home}`, '/conf/zoo.cfg'],
-    [`volume /mnt; ln -s /mnt ${home}/conf`, '/conf/zoo.cfg'],
-  ])
-    assert.equal(await serve(setUp, args), 'serve as 0', setUp);
-}
-
-export async function movedData() {
-  const [, , block] = blocksOf('docs/migrating/from-zookeeper.md', "Replace Debian's package");
-  const old = '/var/lib/zookeeper';
-  const move = (log, change = '') =>
-    inImage(`systemctl() { echo "$1"; }; quoll() { :; }; runuser() { as 1001 "\${@:4}"; }
-      mkdir -p /etc/zookeeper/conf /{etc,var/lib}/quoll ${old}/quoll ${log || old}/quoll/log
-      cd /etc/zookeeper/conf; echo 7 >myid; ln -s $PWD/myid ${old}
-      printf '%s\\n' dataDir=${old} '${log && `dataLogDir = ${log} `}' >zoo.cfg
-      ${change}
-      ${block}
-      rm -r ${old}; . /etc/quoll/zoo.cfg
-      cat $dataDir/myid; owners \${dataLogDir:-$dataDir}/quoll/log`);
-  for (const log of ['', `${old}/`, `${old}/log`, `${old}-log`, '/var/log/zookeeper', '/srv/log'])
-    assert.equal(await move(log), 'stop\nenable\n7\n1000', log);
-  await assert.rejects(move('/srv/log', 'rm -r /srv/log'), { stdout: 'Check dataLogDir\n' });
-  await assert.rejects(move('', 'chmod 600 myid'), { stdout: '', stderr: /Permission denied/ });
 }
 
 export async function takenOverList() {

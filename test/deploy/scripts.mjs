@@ -5,6 +5,7 @@ import {
   mkdirSync,
   readdirSync,
   readFileSync,
+  rmSync,
   statSync,
   symlinkSync,
   writeFileSync,
@@ -120,6 +121,42 @@ export async function interruptedCaller() {
   } finally {
     await run(['zkServer.sh', 'stop'], env);
   }
+}
+
+export async function initializeAndCleanUp() {
+  const root = makeDirectory('initialize me');
+  const lines = `dataDir = ${root}/data \r\ndataLogDir: ${root}/log\r\nserver.1=a:1:2;3\r\nserver.2=b:1:2;3`;
+  writeFileSync(`${root}/zoo.cfg`, lines);
+  writeFileSync(`${root}/empty.cfg`, '');
+  const initialize = (...args) => run(['zkServer-initialize.sh', ...args], { ZOOCFGDIR: root });
+  const id = () => readFileSync(`${root}/data/myid`, 'utf8');
+  for (const wrong of ['--myid=one', '--myid=', '--myid', '--id', `--configfile=${root}/empty.cfg`])
+    await assert.rejects(initialize(wrong), { code: 2 });
+  assert.deepEqual(readdirSync(root), ['empty.cfg', 'zoo.cfg']);
+
+  assert.match(await initialize(), /myid has no id/);
+  assert(existsSync(`${root}/log`));
+  // As in Debian's package.
+  writeFileSync(`${root}/linked-id`, '7');
+  symlinkSync(`${root}/linked-id`, `${root}/data/myid`);
+  await initialize('--configfile', `${root}/zoo.cfg`, '--myid', '1');
+  assert.deepEqual([id(), readFileSync(`${root}/linked-id`, 'utf8')], ['1\n', '7']);
+
+  for (const name of ['data/quoll/superblock.0', 'log/version-2/log.1']) {
+    writeFile(`${root}/${name}`, 'data');
+    await assert.rejects(initialize('--force', '--myid=2'), { code: 1, stderr: /from 1 to 2/ });
+    assert.match(await initialize('--force', '--myid=01'), /Kept the data.*\nKept the id 1/);
+    assert.match(await run(['zkCleanup.sh', `${root}/data`, '-n', '3']), /purges its own/);
+    assert.equal(id(), '1\n');
+    writeFileSync(`${root}/data/myid`, 'one');
+    await assert.rejects(initialize('--myid=2'), { code: 1, stderr: /myid is wrong, edit it/ });
+    assert.equal(id(), 'one');
+    rmSync(`${root}/data/myid`);
+    assert.match(await initialize('--myid=1'), /Wrote the id 1/);
+    rmSync(`${root}/${name}`);
+  }
+  await initialize('--myid=2');
+  assert.equal(id(), '2\n');
 }
 
 export async function linkedScripts() {

@@ -9,7 +9,7 @@ import { startServer } from '../lib/servers.mjs';
 import { waitFor } from '../lib/waiting.mjs';
 import { Connection } from '../lib/wire.mjs';
 import { filesIn } from './lib/flip.mjs';
-import { LoopVolume } from './lib/loop-volume.mjs';
+import { LoopVolume, VOLUMES } from './lib/loop-volume.mjs';
 import { Place, patienceMs } from './lib/place.mjs';
 
 const PRELOAD = fileURLToPath(new URL('lib/next-day.cjs', import.meta.url));
@@ -17,6 +17,8 @@ const PRELOAD = fileURLToPath(new URL('lib/next-day.cjs', import.meta.url));
 const RELEASE = 'released-775882bf';
 const WRITES = 20;
 const VALUE = 'x'.repeat(20_000);
+const MAY_BE_CACHED = /may have come from the page cache/;
+const INTACT_IN_CACHE = /page cache still has an intact copy.*Start the server/;
 
 const segment = (data, index) => filesIn(join(data, 'quoll/log'), '.qlog')[index];
 const lastRecord = (file) => [file, readFileSync(file).findLastIndex((byte) => byte !== 0)];
@@ -36,6 +38,7 @@ const CASES = {
         join(data, name),
         0,
       ]),
+    isInBtrfsMetadata: true,
   },
   'the snapshot': {
     sectors: (data) => [[filesIn(join(data, 'quoll/snapshots'), '.qsnap').at(-1), 5_000]],
@@ -57,7 +60,7 @@ async function expectAllWrites({ port }) {
   await client.closeSession();
 }
 
-async function survive(place, volume, binary, options) {
+async function survive(place, volume, { binary, ignoresDirect }, options) {
   const { refusesDirect = false, needsSnapshot, isStopped } = options;
   const data = place.dataDirectory;
   const check = (...flags) => runQuoll(['check', data, ...flags], { binary });
@@ -74,8 +77,9 @@ async function survive(place, volume, binary, options) {
   for (const [file, at] of sectors) volume.corrupt(file, at);
   if (isStopped) {
     const { code, stdout } = await check('--accept-loss');
-    assert.match(stdout, /page cache still has an intact copy.*Start the server/);
-    assert.equal(code, 3);
+    assert.match(stdout, ignoresDirect ? MAY_BE_CACHED : INTACT_IN_CACHE);
+    assert.doesNotMatch(stdout, /truncated/);
+    if (!ignoresDirect) assert.equal(code, 3);
     await place.start({ wrapper });
   }
   const isRepaired = () => {
@@ -88,7 +92,8 @@ async function survive(place, volume, binary, options) {
 
   assert.equal(readFileSync(join(data, 'myid'), 'utf8'), '1\n');
   const { stdout } = await check('--json');
-  assert.ok(JSON.parse(stdout).whole && JSON.parse(stdout).readFromDevice, stdout);
+  const { whole, readFromDevice } = JSON.parse(stdout);
+  assert.ok(whole && (readFromDevice || ignoresDirect), stdout);
   const patience = { startTimeoutMs: patienceMs };
   place.server = await startServer(RELEASE, place.configPath, place.port, patience);
   await expectAllWrites(place);
@@ -97,14 +102,15 @@ async function survive(place, volume, binary, options) {
   await expectAllWrites(place);
 }
 
-export async function run(report, { binary }) {
+export async function run(report, { binary, volume: kind = 'ext4' }) {
+  const { type, ignoresDirect = false } = VOLUMES[kind];
   const runCase = async ([name, options], index) => {
     const place = await Place.create(`sectors-${index}`, binary);
     let volume = null;
     let problem = null;
     try {
-      volume = new LoopVolume(place.dataDirectory);
-      await survive(place, volume, binary, options);
+      volume = new LoopVolume(place.dataDirectory, kind);
+      await survive(place, volume, { binary, ignoresDirect }, options);
     } catch (error) {
       problem = error.stack;
     }
@@ -112,5 +118,7 @@ export async function run(report, { binary }) {
     await place.dispose(problem !== null);
     report.check(`a bad sector in ${name} loses nothing`, [problem]);
   };
-  await Promise.all(Object.entries(CASES).map(runCase));
+  // Btrfs stores small files in its metadata, of which it has two copies.
+  const applies = ([, { isInBtrfsMetadata }]) => !(isInBtrfsMetadata && type === 'btrfs');
+  await Promise.all(Object.entries(CASES).filter(applies).map(runCase));
 }

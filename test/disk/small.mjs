@@ -1,9 +1,15 @@
 // A small volume that holds nothing else: the server's own files must never fill it.
+import { randomBytes } from 'node:crypto';
 import { Connection } from '../lib/wire.mjs';
 import { Place } from './lib/place.mjs';
 import { SmallDisk } from './lib/small-disk.mjs';
 
-const write = { kind: 'set', path: '/', data: 'x'.repeat(250_000), version: -1 };
+const write = {
+  kind: 'set',
+  path: '/',
+  data: randomBytes(187_500).toString('base64'),
+  version: -1,
+};
 const writers = 4;
 
 /** Overwrites a znode `count` times; returns the problem, or null. */
@@ -17,10 +23,10 @@ async function overwrite(port, count) {
   return null;
 }
 
-async function runOn(report, binary, { megabytes, writes, retained, warns }) {
+async function runOn(report, { binary, volume }, { megabytes, writes, retained, warns }) {
   const settings = { 'autopurge.snapRetainCount': retained };
   const place = await Place.create(`small-${megabytes}`, binary, settings);
-  const disk = new SmallDisk(place.dataDirectory, megabytes);
+  const disk = new SmallDisk(place.dataDirectory, megabytes, volume);
   const why = disk.mount();
   if (why !== null) {
     report.miss('small volume', `mount of a tmpfs: ${why}`);
@@ -41,7 +47,7 @@ async function runOn(report, binary, { megabytes, writes, retained, warns }) {
   }
 }
 
-export async function run(report, { binary }) {
-  await runOn(report, binary, { megabytes: 100, writes: 2000, retained: 3, warns: false });
-  await runOn(report, binary, { megabytes: 1024, writes: 5000, retained: 30, warns: true });
+export async function run(report, parameters) {
+  await runOn(report, parameters, { megabytes: 100, writes: 2000, retained: 3, warns: false });
+  await runOn(report, parameters, { megabytes: 1024, writes: 5000, retained: 30, warns: true });
 }

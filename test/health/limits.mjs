@@ -11,6 +11,7 @@ import { execute, quoll } from '../lib/commands.mjs';
 import { Ensemble } from '../lib/ensemble.mjs';
 import { zookeeperClassPath } from '../lib/jars.mjs';
 import { compileJava, javaCommand } from '../lib/java-peer.mjs';
+import { emulatedLimit } from '../lib/memory-limit.mjs';
 import { freePort, projectRoot, startServer, writeConfig } from '../lib/servers.mjs';
 import { removeOnSuccess, step, test } from '../lib/testing.mjs';
 import { eventually, pauseMs } from '../lib/waiting.mjs';
@@ -20,6 +21,8 @@ const scratch = mkdtempSync(join(tmpdir(), 'quoll-limits-'));
 removeOnSuccess(scratch);
 
 const HEAP = '--max-old-space-size';
+/** No setting: the memory of the container, in MiB. */
+const MEMORY = 'memory';
 const MULTI_READ = 22;
 
 const succeeds = async (reply) => assert.equal((await reply).err, 0);
@@ -96,15 +99,20 @@ const LIMITS = {
     high: 3_000,
     load: batch(3, 1_000),
   },
-  watches: { key: HEAP, low: 96, high: 512, load: repeated(400, watchLongPath) },
+  watches: { key: MEMORY, low: 192, high: 1024, load: repeated(400, watchLongPath) },
   'distinct ACLs': { key: HEAP, low: 96, high: 512, load: repeated(150, createWithLongAcl) },
+};
+
+const WRAPPERS = {
+  [HEAP]: (mib) => ['env', `NODE_OPTIONS=${HEAP}=${mib}`],
+  [MEMORY]: (mib) => emulatedLimit(mib).wrapper,
 };
 
 async function serve(t, { key, others }, value) {
   const port = await freePort();
-  const own = key === HEAP || value === undefined ? {} : { [key]: value };
+  const wrapper = WRAPPERS[key]?.(value);
+  const own = wrapper !== undefined || value === undefined ? {} : { [key]: value };
   const config = writeConfig(mkdtempSync(join(scratch, 'server-')), port, { ...others, ...own });
-  const wrapper = key === HEAP ? ['env', `NODE_OPTIONS=${HEAP}=${value}`] : [];
   const server = await startServer('quoll', config, port, { wrapper });
   t.after(() => server.stop(0));
   return server;
@@ -124,7 +132,7 @@ for (const [name, limit] of Object.entries(LIMITS)) {
   test(`${name}: raising ${limit.key} ends the refusal`, async (t) => {
     const server = await serve(t, limit, limit.low);
     await assert.rejects(limit.load(server.port, false));
-    await lineWith(server, new RegExp(`; .*raise .*${limit.key}`));
+    await lineWith(server, new RegExp(`; .*(raise|add) .*${limit.key}`));
     await limit.load((await serve(t, limit, limit.high)).port, true);
   });
 }

@@ -7,6 +7,7 @@ import { join } from 'node:path';
 import { connect, QuotaExceededError, ThrottledError } from '../../dist/client.js';
 import { outputOf, quoll, runQuoll } from '../lib/commands.mjs';
 import { Ensemble } from '../lib/ensemble.mjs';
+import { emulatedLimit } from '../lib/memory-limit.mjs';
 import { fourLetterWord, freePort, startServer, writeConfig } from '../lib/servers.mjs';
 import { removeOnSuccess, test } from '../lib/testing.mjs';
 import { eventually } from '../lib/waiting.mjs';
@@ -77,8 +78,7 @@ test('a full tree is degraded but ready, until znodes are deleted or the limit i
 });
 
 test('a watch leak is reported, and stops only its own client', async (t) => {
-  const env = { ...process.env, NODE_OPTIONS: '--max-old-space-size=96' };
-  const server = await serve(t, 'watches', {}, { env });
+  const server = await serve(t, 'watches', {}, { wrapper: emulatedLimit(192).wrapper });
   const [hog, other] = [await client(t, server), await client(t, server)];
   const leak = async () => {
     for (let i = 0; ; i++) await hog.exists(`/${i}`.padEnd(100_000, 'x'), { watch: () => {} });
@@ -177,7 +177,7 @@ zk.stop()
 `;
 
 test('kazoo keeps its connection when its watch is refused', async (t) => {
-  const wrapper = ['env', 'NODE_OPTIONS=--max-old-space-size=128'];
+  const { wrapper } = emulatedLimit(256);
   const server = await serve(t, 'kazoo', {}, { wrapper });
   const output = await outputOf('/usr/bin/python3', ['-c', WATCHER, server.address]);
   assert.match(output, /^refused \[.*'after'.*\] \[\]$/m);

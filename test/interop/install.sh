@@ -6,6 +6,7 @@ export DEBIAN_FRONTEND=noninteractive
 
 missing=''
 for package in \
+  btrfs-progs \
   chromium firefox-esr \
   e2fsprogs \
   fish \

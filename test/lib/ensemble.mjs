@@ -251,9 +251,9 @@ export class Ensemble {
   /** Resolves to the new process. `options` are those of `startServer`. */
   async start(id, { kind = this.#options.kind, ...options } = {}) {
     const member = this.members.get(id);
-    const { binary, jvmFlags, launchOf } = this.#options;
+    const { binary, jvmFlags, launchOf, wrapperOf } = this.#options;
     const machine = [this.network, this.disks].flatMap((part) => part?.wrapperOf(id) ?? []);
-    const wrapper = [...machine, ...this.#wrapper(id)];
+    const wrapper = [...machine, ...this.#faultWrapper(id), ...(wrapperOf?.(id) ?? [])];
     const defaults = { binary, jvmFlags, wrapper, host: member.host };
     const all = { ...defaults, ...launchOf?.(member, kind), ...options };
     member.isStopped = false;
@@ -264,9 +264,8 @@ export class Ensemble {
     return server;
   }
 
-  #wrapper(id) {
-    const { proxied, cuttable, stallable, wrapperOf } = this.#options;
-    if (wrapperOf) return wrapperOf(id);
+  #faultWrapper(id) {
+    const { proxied, cuttable, stallable } = this.#options;
     if (stallable) {
       const { stallPath } = this.members.get(id);
       return ['env', `QUOLL_TEST_STALL=${stallPath}`, `NODE_OPTIONS=${preload('stalling.mjs')}`];

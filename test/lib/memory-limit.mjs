@@ -16,7 +16,8 @@ export function statusMib(pid, name) {
  */
 export function emulatedLimit(mib) {
   const preload = `data:text/javascript,process.constrainedMemory=()=>${mib * MIB}`;
-  const wrapper = ['env', `NODE_OPTIONS=--max-old-space-size=${mib / 2} --import=${preload}`];
+  const options = `--max-old-space-size=${mib / 2} --import=${preload}`;
+  const wrapper = ['sh', '-c', 'NODE_OPTIONS="$NODE_OPTIONS $0" exec "$@"', options];
   return { wrapper, remove() {} };
 }
 

@@ -1,8 +1,11 @@
 // Three ZooKeeper servers, and the commands with which an operator replaces them by Quoll.
 
 import { cpSync, readFileSync, rmSync } from 'node:fs';
+import { projectRoot } from './builds.mjs';
 import { quoll } from './commands.mjs';
 import { Ensemble } from './ensemble.mjs';
+import { classPath, fetchKafka, kafkaJars } from './jars.mjs';
+import { startJavaPeer } from './java-peer.mjs';
 import { eventually } from './waiting.mjs';
 
 export class TakeOver {
@@ -118,4 +121,25 @@ export function keepWriting(client, parent) {
       return names;
     },
   };
+}
+
+/** The JVM of test/take-over/Workload.java, with the system properties `properties`. */
+export async function startWorkload(directory, properties) {
+  await fetchKafka();
+  const curator = classPath(['curator-client', 'curator-framework', 'curator-recipes', 'guava']);
+  const jars = `${projectRoot}/test/interop/kafka:${kafkaJars}/*:${curator}`;
+  return startJavaPeer('../take-over/Workload', directory, jars, properties);
+}
+
+/** Every znode below `roots` that a session owns, with its stat and ACL. */
+export async function ephemeralsBelow(client, roots) {
+  await client.sync('/');
+  const found = {};
+  for (const root of roots) {
+    for await (const path of client.walk(root)) {
+      const { acl, stat } = await client.getACL(path);
+      if (stat.ephemeralOwner !== 0n) found[path] = { acl, stat };
+    }
+  }
+  return found;
 }

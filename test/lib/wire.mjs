@@ -222,6 +222,7 @@ export class Connection {
    * `session` is `{ sessionId, password }` to re-attach, or null for a new one. With `answerMs` the
    * socket is closed when the server has not answered by then. For a server that is not on
    * 127.0.0.1, `port` is `{ host, port }`. For TLS, add `tls` with the options of `tls.connect`.
+   * `localAddress` sets the source address.
    */
   static open(port, session = null, lastZxidSeen = 0, timeoutMs = 40_000, answerMs = 0) {
     return new Connection().#start(port, session, lastZxidSeen, timeoutMs, answerMs);
@@ -234,7 +235,8 @@ export class Connection {
 
   #start(port, session, lastZxidSeen, timeoutMs, answerMs, allowsReadOnly = false) {
     const target = typeof port === 'object' ? port : { host: '127.0.0.1', port };
-    const address = { host: target.host, port: target.port, noDelay: true };
+    const { host, localAddress } = target;
+    const address = { host, port: target.port, localAddress, noDelay: true };
     this.#socket = target.tls
       ? connectTls({ ...address, ...target.tls }).setNoDelay()
       : connect(address);

@@ -49,6 +49,8 @@ async function checkScripts(folder) {
   assert.match(await shell(`${folder}/zkServer.sh status`), /^Mode: standalone$/m);
   assert.match(await shell(`${folder}/zkCli.sh -server $QUOLL_SERVER get /a`), /^kept$/m);
   // This reads the configuration, for which the script itself runs Node.js.
+  assert.match(await shell(`${folder}/zkServer-initialize.sh --force`), /^Kept the data/m);
+  assert.match(await shell(`${folder}/zkCleanup.sh -n 3`), /purges its own/);
   await assert.rejects(shell(`${folder}/zkServer.sh start`), { stdout: /already running/ });
 }
 
@@ -63,7 +65,7 @@ const steps = {
   },
 
   async 'the scripts work through links'() {
-    await shell('ln -s ../q/bin/zkServer.sh ../q/bin/zkCli.sh links');
+    await shell('cd links; ln -s ../q/bin/zk* .');
     await checkScripts('links');
   },
 

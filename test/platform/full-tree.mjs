@@ -25,6 +25,8 @@ const POLL_MS = 100;
 const LOGGED_GROUPS = 100;
 /** A group is the znodes that one multi writes. */
 const SMALL = { name: 'small', groupSize: 2000, data: 'x'.repeat(100) };
+const MEDIUM = { name: 'medium', groupSize: 100, data: 'x'.repeat(3000) };
+const SCATTERED = { ...MEDIUM, isScattered: true };
 const LARGE = { name: 'large', groupSize: 1, data: 'x'.repeat(500_000) };
 
 async function metric(member, name) {
@@ -51,11 +53,13 @@ class Znodes {
   }
 
   async write(kind, groups) {
-    const { name, groupSize, data } = this.shape;
+    const { name, groupSize, data, isScattered } = this.shape;
     const zk = await Connection.open(this.member.port);
     for await (const group of groups) {
       const parts = Array.from({ length: groupSize }, (_, i) => {
-        return { kind, path: `/${name}-${group}-${i}`, data, flags: 0, version: -1 };
+        // Scattered writes empty no slab, so the old values leave holes when they are released.
+        const nth = isScattered && kind === 'set' ? (group + 37 * i) % this.groups : group;
+        return { kind, path: `/${name}-${nth}-${i}`, data, flags: 0, version: -1 };
       });
       const { err, body } = await zk.write({ kind: 'multi', parts });
       // The results of a failed multi have the type -1.
@@ -145,7 +149,7 @@ async function catchUp(t, ensemble, shape, leave) {
 }
 
 /** The log replaces every value, and arrives faster than it is applied or a snapshot is written. */
-async function catchUpByLog(t, ensemble, shape) {
+async function catchUpByLog(t, ensemble, shape, { requestsSnapshots = false } = {}) {
   const leader = ensemble.member(await ensemble.leader());
   const follower = ensemble.member((await ensemble.followers())[0]);
   const znodes = new Znodes(leader, shape);
@@ -159,10 +163,15 @@ async function catchUpByLog(t, ensemble, shape) {
   await rejoin();
   await znodes.overwriteUntil(async () => {
     assert.equal(follower.process.exit, null, 'the follower has ended');
+    // As a backup does. The catch-up then waits for the second attempt.
+    if (requestsSnapshots && snapshots() === snapshotsBefore)
+      await fourLetterWord(follower.port, 'csnp').catch(() => {});
     return (await zxidOf(follower).catch(() => 0)) >= zxid && snapshots() > snapshotsBefore;
   });
   const tookMs = Math.round(performance.now() - beganMs);
   t.diagnostic(`catch-up: ${tookMs} ms, peak ${peakMib(follower)} MiB`);
+  t.diagnostic(`tree: ${await treeMib(follower)} MiB, on the leader ${await treeMib(leader)} MiB`);
+  t.diagnostic(`abandoned snapshots: ${countInLog(follower, 'snapshot postponed')}`);
   assert.equal(countInLog(follower, 'receiving snapshot'), 0);
 }
 
@@ -200,6 +209,9 @@ const cases = {
   'paused-small': [3, catchUp, SMALL, pause],
   'paused-large': [3, catchUp, LARGE, pause],
   'log-small': [3, catchUpByLog, SMALL],
+  'log-medium': [3, catchUpByLog, MEDIUM],
+  'log-scattered': [3, catchUpByLog, SCATTERED],
+  'log-requested': [3, catchUpByLog, SCATTERED, { requestsSnapshots: true }],
   'log-large': [3, catchUpByLog, LARGE],
   release: [1, refill, LARGE],
   refill: [1, refill, SMALL, LARGE, SMALL],

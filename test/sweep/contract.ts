@@ -23,6 +23,8 @@ export interface SweepRow {
   readonly kind: 'steps' | 'repeatable' | 'once';
   /** The command runs until its stopper ends it, so the stopper also does the reruns. */
   readonly runsUntilSignal?: boolean;
+  /** The command changes the user of its process, so the reruns need their own too. */
+  readonly changesUser?: boolean;
   /** Keys that must all be as before or all as in the end, unless a guard marks them. */
   readonly whole?: RegExp;
   /** Keys whose number may be higher than after an uninterrupted run, besides the versions. */
@@ -167,7 +169,7 @@ async function rerun(
   testbed: SweepTestbed,
   args: string[],
 ): Promise<{ code: number | null; err: string }> {
-  if (!row.runsUntilSignal) return runWithStdio(args);
+  if (!row.runsUntilSignal && !row.changesUser) return runWithStdio(args);
   const { code, text } = await row.stopper(testbed, args, { at: 0, how: 'kill' });
   return { code, err: text };
 }

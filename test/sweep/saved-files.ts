@@ -27,6 +27,7 @@ const SAVED: Readonly<Record<string, readonly string[]>> = {
   ensemble: ['myid', 'zoo.cfg'],
   export: ['acceptedEpoch', 'currentEpoch', 'snapshot.N'],
   import: DATA_DIRECTORY,
+  'move-from-debian': ['zoo.cfg', 'myid', 'superblock.N'],
   recover: [...DATA_DIRECTORY, 'ancestors'],
   restore: [...DATA_DIRECTORY, 'ancestors'],
   undo: ['N-N.undo'],

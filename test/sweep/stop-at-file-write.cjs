@@ -16,7 +16,8 @@ process.execArgv = [];
 
 function pathOf(target) {
   const fd = target?.fd ?? target;
-  return typeof fd === 'number' ? readlinkSync(`/proc/self/fd/${fd}`) : resolve(String(target));
+  const path = typeof fd === 'number' ? `/proc/self/fd/${fd}` : resolve(String(target));
+  return path.replace(/^\/proc\/self\/fd\/\d+/, (opened) => readlinkSync(opened));
 }
 
 function creates(flags) {
@@ -25,7 +26,8 @@ function creates(flags) {
 
 /** Returns the error with which the call must fail, if any. */
 function before(name, target, flags) {
-  if ((name === 'open' && !creates(flags)) || !pathOf(target).startsWith(directory)) return null;
+  // A row can repeat the directory's path below another file system.
+  if ((name === 'open' && !creates(flags)) || !pathOf(target).includes(directory)) return null;
   writeSync(3, '.');
   if (++writes !== at) return null;
   if (how !== 'failure')

@@ -1,6 +1,7 @@
 /** The commands of a take-over from ZooKeeper. */
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { escapePath } from '../../src/base/testing/platform.test-helper.ts';
+import { DebianMachine, type Layout } from '../../src/cli/migration/debian/machine.test-helper.ts';
 import { NodeDisk } from '../../src/io/node/disk.ts';
 import { TakeOverCancelWindow } from '../../src/runtime/seed/cancel.ts';
 import { writeMarker } from '../../src/storage/directory/marker.ts';
@@ -50,4 +51,30 @@ const cancel: SweepRow = {
   },
 };
 
-export const TAKE_OVER_ROWS: readonly SweepRow[] = [cutover, cancel];
+function moveFromDebian(variant: string, layout: Layout): SweepRow {
+  let machine: DebianMachine;
+  return {
+    command: 'move-from-debian',
+    variant,
+    stopper: atFileWrite,
+    kind: 'steps',
+    changesUser: true,
+    async prepare(testbed) {
+      machine = await DebianMachine.create(testbed.files, layout);
+      testbed.cleanups.push(() => machine.remove());
+      testbed.setVariable('PATH', machine.path);
+      return ['--root', testbed.files];
+    },
+    observe: async () => machine.observe(),
+  };
+}
+
+export const TAKE_OVER_ROWS: readonly SweepRow[] = [
+  cutover,
+  cancel,
+  moveFromDebian('a rename, and a log that stays', { dataLogDir: '/srv/log' }),
+  moveFromDebian('a copy of data and log', {
+    dataLogDir: '/var/lib/zookeeper/log',
+    isOnOtherFileSystem: true,
+  }),
+];

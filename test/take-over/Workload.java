@@ -29,12 +29,17 @@ public final class Workload {
   private Map<String, Object> clientSettings;
   private KafkaProducer<Integer, Integer> producer;
   private InterProcessMutex lock;
+  private CuratorFramework curator;
+  private KafkaServer broker;
+  /** The number of messages that an earlier run has left in the topic. */
+  private int firstMessage;
 
   public static void main(String[] arguments) throws Exception {
     Workload workload = new Workload();
     Commands.serve(arguments[0], (name, settings) -> {
       if (name.equals("verify")) return String.valueOf(workload.verify());
       if (name.equals("start")) workload.start(settings);
+      else if (name.equals("stop")) workload.stop();
       else workload.lock.release();
       return "done";
     });
@@ -42,7 +47,9 @@ public final class Workload {
 
   private void start(Properties settings) throws Exception {
     String servers = (String) settings.remove("servers");
-    CuratorFramework curator = CuratorFrameworkFactory.newClient(
+    String first = (String) settings.remove("firstMessage");
+    firstMessage = first == null ? 0 : Integer.parseInt(first);
+    curator = CuratorFrameworkFactory.newClient(
         servers, TIMEOUT_MS, TIMEOUT_MS, new RetryForever(100));
     curator.getConnectionStateListenable().addListener((client, state) -> states.add(state));
     curator.start();
@@ -51,16 +58,24 @@ public final class Workload {
     settings.putAll(Map.of("broker.id", "1", "log.cleaner.enable", "false",
         "zookeeper.connect", servers + "/kafka", "zookeeper.session.timeout.ms", "" + TIMEOUT_MS));
     KafkaConfig config = KafkaConfig.fromProps(settings, false);
-    new KafkaServer(config, Time.SYSTEM, scala.Option.empty(), false).startup();
+    broker = new KafkaServer(config, Time.SYSTEM, scala.Option.empty(), false);
+    broker.startup();
     clientSettings = Map.of("bootstrap.servers", settings.get("listeners"));
     IntegerSerializer out = new IntegerSerializer();
     producer = new KafkaProducer<>(clientSettings, out, out);
-    producer.send(new ProducerRecord<>("numbers", 0)).get();
+    producer.send(new ProducerRecord<>("numbers", firstMessage)).get();
     new Thread(producing).start();
   }
 
+  /** Closes both sessions, so that the next run need not wait for their expiry. */
+  private void stop() {
+    producer.close();
+    broker.shutdown();
+    curator.close();
+  }
+
   private int produce() throws Exception {
-    int sent = 1;
+    int sent = firstMessage + 1;
     for (; !isStopped; Thread.sleep(20)) producer.send(new ProducerRecord<>("numbers", sent++)).get();
     return sent;
   }
@@ -68,7 +83,7 @@ public final class Workload {
   /** Returns the number of messages, all of which a consumer has read in order. */
   private int verify() throws Exception {
     // A new topic needs the controller's session, credentials and watches.
-    producer.send(new ProducerRecord<>("created-afterwards", 0)).get();
+    producer.send(new ProducerRecord<>("created-after-" + firstMessage, 0)).get();
     isStopped = true;
     int sent = producing.get();
     IntegerDeserializer in = new IntegerDeserializer();

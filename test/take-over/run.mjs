@@ -4,18 +4,15 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { connect } from '../../dist/client.js';
 import { scratchDirectory } from '../lib/builds.mjs';
-import { classPath, fetchKafka, kafkaJars } from '../lib/jars.mjs';
-import { assignments, startJavaPeer } from '../lib/java-peer.mjs';
+import { assignments } from '../lib/java-peer.mjs';
 import { Peer } from '../lib/peer.mjs';
 import { digestSection, SecuredSite, saslPassword, storePassword } from '../lib/secured-site.mjs';
 import { freePort, projectRoot } from '../lib/servers.mjs';
-import { keepWriting, TakeOver } from '../lib/take-over.mjs';
+import { ephemeralsBelow, keepWriting, startWorkload, TakeOver } from '../lib/take-over.mjs';
 import { chosenByArguments, removeOnSuccess, test } from '../lib/testing.mjs';
 import { eventually } from '../lib/waiting.mjs';
 
 const jvm = ['-Xmx256m'];
-const curator = classPath(['curator-client', 'curator-framework', 'curator-recipes', 'guava']);
-const jars = `${projectRoot}/test/interop/kafka:${kafkaJars}/*:${curator}`;
 const auth = [{ scheme: 'digest', auth: 'super:admin' }];
 
 const setups = {
@@ -60,18 +57,7 @@ const setups = {
   },
 };
 
-/** Every znode that a session owns, with its stat and ACL. */
-async function ephemerals(client) {
-  await client.sync('/');
-  const found = {};
-  for (const root of ['/kafka', '/locks']) {
-    for await (const path of client.walk(root)) {
-      const { acl, stat } = await client.getACL(path);
-      if (stat.ephemeralOwner !== 0n) found[path] = { acl, stat };
-    }
-  }
-  return found;
-}
+const ephemerals = (client) => ephemeralsBelow(client, ['/kafka', '/locks']);
 
 async function checkFence(site) {
   const restarted = await site.startZooKeeper(site.machines[0], false);
@@ -85,11 +71,10 @@ async function checkFence(site) {
 async function scenario(t, name) {
   const directory = scratchDirectory('take-over');
   removeOnSuccess(directory);
-  await fetchKafka();
   const { isSecured = false, ...setup } = setups[name](directory);
   const [site, java] = await Promise.all([
     TakeOver.create(directory, { ...setup, jvm }),
-    startJavaPeer('../take-over/Workload', directory, jars, setup.java),
+    startWorkload(directory, setup.java),
   ]);
   const servers = site.servers(isSecured ? 'securePort' : 'port');
   const kazoo = Peer.start([

@@ -172,6 +172,18 @@ it('a client with over 128 MiB of unread replies stays connected with more memor
   expectRemedy(small.server, /output buffer limit.*add memory/);
 });
 
+it('the replies to reads that a write follows are limited for all clients together', () => {
+  const { server } = start(512);
+  const peers = times(8, () => server.client());
+  for (const peer of peers) {
+    peer.reading = false;
+    server.exchange(peer, set('/', ''), reads(15), set('/', ''));
+  }
+  // Twice the limit of 32 MiB, and the reply that exceeds it.
+  expect(peers.map(({ closed }) => closed)).toEqual(times(8, (i) => i >= 5));
+  expectRemedy(server, /a write follows.*send the write after the replies/);
+});
+
 it('one connection may have over a million watches', () => {
   const { server, zk } = start(2_048);
   for (let part = 0; part < 10; part++) {
@@ -197,7 +209,7 @@ it("a client that was closed for another's watches stays connected with more mem
     return { server, isClosed: zk.peer.closed };
   });
   expect([small.isClosed, large.isClosed]).toEqual([true, false]);
-  expectRemedy(small.server, /another client's need; .*raise the heap/);
+  expectRemedy(small.server, /another client's need; .*add memory/);
 });
 
 it("a slow read of Keeper's keeps no other waiting with more memory", () => {

@@ -269,6 +269,7 @@ describe('style', () => {
     ];
     // These move a file that is complete and durable already.
     const movers = [
+      'cli/migration/debian/move-directory',
       'datadir/set-aside',
       'storage/recovery/loss',
       'storage/snapshots/snapshots',
@@ -324,7 +325,7 @@ describe('style', () => {
 
   it('has no file that nothing imports', () => {
     const roots =
-      /^(cli\/(main|launch|zkserver-status)|entry\/.*|sim\/(bugs\/)?main|console\/main)\.tsx?$/;
+      /^(cli\/(main|launch|zkserver-status|image\/main)|entry\/.*|sim\/(bugs\/)?main|console\/main)\.tsx?$/;
     const targets = new Set(
       sources.flatMap((source) =>
         [...source.text.matchAll(/(?:from|import\()\s*'(\.[^']+)'/g)].map((match) =>

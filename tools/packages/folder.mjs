@@ -1,5 +1,13 @@
 // The folder that the archive contains, and that the deb and the rpm install as /usr/lib/quoll.
-import { chmodSync, cpSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
+import {
+  chmodSync,
+  cpSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs';
 import { join, relative } from 'node:path';
 import { sha256Of } from './checksums.mjs';
 import { run } from './run.mjs';
@@ -23,7 +31,7 @@ export function writeFolder(folder, project, runtime) {
   listRuntime(join(folder, 'dist/sbom.cdx.json'), runtime);
   copy(join(project, 'tools/packages/files/quoll.sh'), 'bin/quoll');
   dropUnknownFlag(join(folder, 'bin/quoll'), runtime);
-  for (const name of ['zkServer.sh', 'zkCli.sh']) {
+  for (const name of readdirSync(join(folder, 'deploy/bin'))) {
     symlinkSync(`../deploy/bin/${name}`, join(folder, 'bin', name));
   }
   // Its first line looks for node on PATH.

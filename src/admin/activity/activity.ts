@@ -15,7 +15,7 @@ import type { SessionId } from '../../replica/sessions/session-ids.ts';
 import type { ServerContext } from '../../server/context.ts';
 import type { LargeMessage } from '../../server/monitoring/large-messages.ts';
 import { reportUse } from '../../server/policy/ephemeral-use.ts';
-import { countImported, impactOf } from '../../server/policy/impact.ts';
+import { countGuessable, impactOf } from '../../server/policy/impact.ts';
 import { Identities } from '../../state/identities.ts';
 import { Policy } from '../../state/policy/policy.ts';
 import {
@@ -167,7 +167,7 @@ export class EnsembleActivity {
       impacts: answers.map(({ server, result }) => ({ server, ...result.impact })),
       missing,
       uncheckedSessions,
-      importedSessions: await slices.result(countImported(this.context)),
+      importedSessions: await slices.result(countGuessable(this.context)),
     };
   }
 

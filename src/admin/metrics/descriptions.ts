@@ -91,7 +91,8 @@ const CONNECTIONS: MetricGroup = {
     connection_revalidate_count: 'Requests to resume a session that were passed on to the leader',
     revalidate_count: "On the leader: requests to resume a session, from other servers' clients",
     sessionless_connections_expired: 'Connections closed because they opened no session in time',
-    quoll_slow_consumers_dropped: 'Connections closed because the client did not read its replies',
+    quoll_slow_consumers_dropped:
+      'Connections closed because their unread replies and events exceeded a limit',
     global_sessions: 'Sessions in the whole ensemble',
     local_sessions: 'Local sessions, always 0',
     stale_sessions_expired: 'On the leader: sessions that expired',
@@ -212,6 +213,8 @@ const REPLICATION: MetricGroup = {
       '1 while two [related ensembles](../operating/recovery.md#old-servers-that-return), such as an old one and its restored replacement, both have running servers. Alert when it is 1.',
     quoll_rolled_back:
       "1 if this server's data directory is an [older copy](../operating/copied-volumes.md), which a peer has detected. The value returns to 0 once a leader has repaired the data. Alert when it is 1 for minutes.",
+    quoll_removed_voter:
+      '1 if this server was a voter, has been removed from the ensemble, and still follows its leader. Alert when it is 1 for longer than you take to stop a removed server or to add it again.',
     quoll_unlisted_voters:
       'Voters that receive the log but may not vote, because they do not answer at the address in their server line. They may have moved, be copies, or be slow. Alert when it is above 0 for minutes.',
     quoll_duplicate_servers:

@@ -28,6 +28,7 @@ export function emitEnsemble(
   if (admission !== null) {
     sink.gauge('quoll_conflicting_peers', admission.conflicts.length);
     sink.gauge('quoll_rolled_back', Number(admission.isRolledBack));
+    sink.gauge('quoll_removed_voter', Number(admission.isRemoved));
     // A copy that has the original's server lines announces the listed address, and is unreached.
     sink.gauge('quoll_unlisted_voters', admission.unlisted.length + admission.unreached.length);
     sink.gauge('quoll_duplicate_servers', admission.duplicates.length);

@@ -14,8 +14,9 @@ import { TypedCommand } from '../znodes/typed-command.ts';
 
 const HELP = `
 Writes a data directory that ZooKeeper 3.8 to 3.10 start on. The source keeps its data, but must
-be writable. Its myid is copied. Sessions that came from ZooKeeper can resume there; those opened
-on Quoll expire. Quoll refuses to start on the source until you remove its file quoll/exported.
+be writable. Its myid is copied. Sessions can resume there if they came from ZooKeeper, or were
+opened with quoll.zookeeperSessionPasswords=true; the others expire. Quoll refuses to start on the
+source until you remove its file quoll/exported.
 
 Stop all servers first. In an ensemble, export every voter and copy the version-2 directory with
 the highest reported position (configuration, ballot, slot) to all ZooKeeper servers.
@@ -67,15 +68,17 @@ async function runExport(
     ),
   );
   const { znodes, sessions, configurationId, ballot, slot, requiredFlags, guarded } = result;
+  const { resumableSessions } = result;
   const zxid = zxidText(result.zxid);
   if (json) {
     const position = positionFields(result);
     const found = { requiredFlags, guarded, isLogCorrupt: result.isCorrupt };
-    printJson(terminal, { into, zxid, position, znodes, sessions, ...found });
+    printJson(terminal, { into, zxid, position, znodes, sessions, resumableSessions, ...found });
   } else {
     terminal.out(
       `${into}: exported at zxid ${zxid} (znodes: ${znodes}, sessions: ${sessions})\n` +
         `Position: configuration ${configurationId}, ballot ${ballot.round}.${ballot.replica}, slot ${slot}. In an ensemble, give every ZooKeeper the highest export.\n` +
+        `Sessions that ZooKeeper will accept: ${resumableSessions} of ${sessions}.\n` +
         "Give ZooKeeper's user ownership of the files, and start it without any old transaction log.\n",
     );
     if (fence) terminal.out(`${fenced}\n`);

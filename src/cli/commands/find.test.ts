@@ -34,6 +34,55 @@ describe.each([true, false])('with keeperExtensions=%s', async (hasCheckStat) =>
     expect(await paths('/age --older-than 90d --delete -n -d 2')).toEqual(['/age/old/leaf']);
   });
 
+  describe('with parents that are 90 days old', () => {
+    const PRUNE = '--older-than 90d --delete';
+    /** Everything that exists is old from now on, and every later write is young. */
+    async function age() {
+      const tick = async () => (await zk.setData('/', '')).mtime;
+      const mtime = await tick();
+      await expect.poll(tick).toBeGreaterThan(mtime);
+      const now = vi.spyOn(Date, 'now').mockReturnValue(mtime + 90 * DAY_MS);
+      onTestFinished(() => now.mockRestore());
+    }
+    const use = async (parent: string) => zk.delete(await zk.create(`${parent}/lock`));
+
+    it('skips those that were used since the first write to a young znode', async () => {
+      await create('/u/a-used', '/u/b-together/lock', '/u/c-earlier', '/u/d-leaked');
+      await age();
+      await use('/u/c-earlier');
+      await zk.multi().create('/u/y-first').delete('/u/b-together/lock').commit();
+      await use('/u/a-used');
+      await create('/u/x-later', '/u/z-last');
+      const since = new Date((await zk.getData('/u/y-first')).stat.mtime).toISOString();
+      expect(await paths(`/u ${PRUNE} -n`)).toEqual(['/u/c-earlier', '/u/d-leaked']);
+      const named = await find(`/u ${PRUNE} -y --name a-*`);
+      expect(named.out).toBe('deleted 0 znodes; skipped 0 that had changed, and 1 in use\n');
+      const { out, err } = await find(`/u ${PRUNE} -y --json`);
+      expect(err).toContain(`Checked for use since ${since}: skipping 2 znodes`);
+      expect(JSON.parse(out)).toMatchObject({ deleted: 2, inUse: 2, useCheckedSince: since });
+    });
+
+    it('says that it could not check their use if no znode is young', async () => {
+      await create('/unknown/used');
+      await age();
+      await use('/unknown/used');
+      for (const deleted of [1, 0]) {
+        const { out, err } = await find(`/unknown ${PRUNE} -y --json`);
+        expect(err).toContain('Could not check');
+        expect(JSON.parse(out)).toMatchObject({ deleted, inUse: 0, useCheckedSince: null });
+      }
+    });
+
+    it('keeps one that an earlier run has emptied', async () => {
+      await create('/emptied/parent/leaf');
+      await age();
+      await zk.setData('/emptied', '');
+      expect((await find(`/emptied ${PRUNE} -y -d 2`)).out).toContain('deleted 1 znode;');
+      const { out, err } = await find(`/emptied ${PRUNE} -n -d 2`);
+      expect([out, err]).toEqual(['', expect.stringMatching(/^Checked .* skipping 1 znode /)]);
+    });
+  });
+
   it('deletes only what was childless, within the depth, and no ephemeral', async () => {
     await create('/d/leaf', '/d/parent/leaf');
     await zk.create('/d/held', '', { ephemeral: true });
@@ -65,7 +114,7 @@ describe.each([true, false])('with keeperExtensions=%s', async (hasCheckStat) =>
     const { code, err } = await find(`/ask ${DELETE}`, { input: 'no\n' });
     expect(err).toMatch(/4 childless znodes .* 1 of them with data/);
     expect(err).toContain('/ask/a, /ask/b\\u202e, /ask/c and 1 more');
-    expect(err).toMatch(/mtime of a parent.*resets its sequence counter/);
+    expect(err).toMatch(/resets its sequence counter.*NoNode/);
     expect(err.includes('created again')).toBe(!hasCheckStat);
     expect([code, (await find(`/ask ${DELETE}`)).code]).toEqual([1, 2]);
     expect(await zk.getChildren('/ask')).toHaveLength(4);
@@ -96,7 +145,8 @@ describe.each([true, false])('with keeperExtensions=%s', async (hasCheckStat) =>
     await zk.setACL('/race/private', allBut(Perm.read));
     input.end('yes\n');
     const { code, out } = await running;
-    expect([code, JSON.parse(out)]).toEqual([0, { path: '/race', deleted: 1_200, skipped: 7 }]);
+    const report = { path: '/race', deleted: 1_200, skipped: 7, inUse: 0, useCheckedSince: null };
+    expect([code, JSON.parse(out)]).toEqual([0, report]);
     expect((await zk.getChildren('/race')).sort()).toEqual(changed);
   });
 

@@ -11,6 +11,10 @@ import { USUAL_EXIT_CODES } from './exit-codes-help.ts';
 const CENTURY_MS = 36_500 * 86_400_000;
 const CONDITIONS_WITH_VALUES = ['depth', 'name', 'contains', 'min-bytes', 'older-than'];
 const HELP = `
+--delete skips a znode whose children are known to have changed within --older-than, such as the
+parent of a lock in use. It takes the time from the scanned znodes that are younger than that, and
+prints from what time it could check. A client whose parent is deleted may fail with NoNode.
+
 Examples:
   quoll find /app --name '*lock-*' --ephemeral
   quoll find /app/locks --older-than 90d --delete --dry-run

@@ -9,7 +9,8 @@ export const GROUPS: Readonly<Record<string, string>> = {
   'Change znodes:': 'create set edit rm txn acl cp mv dump load lock',
   'Back up and inspect:': 'backup archive log check',
   'Recover:': 'undo replace recover rescue restore resolve',
-  'Migrate from and to ZooKeeper:': 'preflight cutover cancel-take-over import export',
+  'Migrate from and to ZooKeeper:':
+    'preflight cutover cancel-take-over move-from-debian import export',
   'Other commands:': 'version completion help',
 };
 

@@ -19,6 +19,7 @@ import { registerImport } from './import.ts';
 import { registerLock } from './lock.ts';
 import { registerLog } from './log.ts';
 import { registerMembers } from './members.ts';
+import { registerMoveFromDebian } from './move-from-debian.ts';
 import { registerPreStop } from './pre-stop.ts';
 import { registerPreflight } from './preflight.ts';
 import { registerRecover, registerResolve } from './recover.ts';
@@ -62,6 +63,7 @@ export const COMMANDS: readonly ((program: Command, context: CommandContext) => 
   registerPreflight,
   registerCutover,
   registerCancelTakeOver,
+  registerMoveFromDebian,
   registerCerts,
   registerImport,
   registerExport,

@@ -111,12 +111,13 @@ function statOf(path: string): Stats | undefined {
 }
 
 /**
+ * Gives `owner` what belongs to `fromUid` at and below `path`.
  * Leaves links alone, because they may lead to files of root outside the directory. The owner could
  * replace a name with a link at any time, so it checks and changes the file that it has opened.
  */
-function handOver(path: string, owner: Owner): void {
+export function handOver(path: string, owner: Owner, fromUid = 0): void {
   const named = lstatSync(path, { throwIfNoEntry: false });
-  if (!(named?.isDirectory() || (named?.isFile() && named.uid === 0))) return;
+  if (!(named?.isDirectory() || (named?.isFile() && named.uid === fromUid))) return;
   const fd = openSync(path, constants.O_RDONLY | constants.O_NOFOLLOW | constants.O_NONBLOCK);
   try {
     const stats = fstatSync(fd);
@@ -125,9 +126,9 @@ function handOver(path: string, owner: Owner): void {
       const opened = `/proc/self/fd/${fd}`;
       const directory = existsSync(opened) ? opened : path;
       for (const name of readdirSync(directory))
-        if (name !== 'lost+found') handOver(join(directory, name), owner);
-    } else if (!stats.isFile() || stats.nlink !== 1) return;
-    if (stats.uid === 0) fchownSync(fd, owner.uid, owner.gid);
+        if (name !== 'lost+found') handOver(join(directory, name), owner, fromUid);
+    } else if (!stats.isFile() || (fromUid === 0 && stats.nlink !== 1)) return;
+    if (stats.uid === fromUid) fchownSync(fd, owner.uid, owner.gid);
   } finally {
     closeSync(fd);
   }

@@ -42,6 +42,7 @@ async function site() {
   const load = (lines: string[]) => {
     const common = [
       `dataDir=${escapePath(directory)}`,
+      'admin.enableServer=false',
       'clientPort=0',
       'clientPortAddress=127.0.0.1',
     ];

@@ -14,6 +14,7 @@ import { NodeDisk } from '../../io/node/disk.ts';
 import { nodeGunzip } from '../../io/node/files/gunzip.ts';
 import { containerMounts } from '../../io/node/files/mounts.ts';
 import { processMemory } from '../../io/node/process/process-facts.ts';
+import { checkAdminPort } from '../../runtime/seed/admin-port.ts';
 import { findPurgedDirectories } from '../../runtime/seed/packaged-directories.ts';
 import { BACKUP_ADVICE, inspect, openReader } from '../../runtime/seed/preflight.ts';
 import { inspectDirectory } from '../../runtime/startup/inspect.ts';
@@ -35,6 +36,10 @@ import { type Check, startChecks } from './preflight-start.ts';
 import { checkRunningZooKeeper, type ZooKeeperHost } from './running-zookeeper.ts';
 
 const BACKUP_NOTE = `Backups of ZooKeeper's files will contain no writes after the take-over. ${BACKUP_ADVICE}.`;
+const RANDOM_PASSWORDS_NOTE =
+  'A return to ZooKeeper ends the sessions opened on Quoll, unless you set quoll.zookeeperSessionPasswords=true, which keeps their passwords as guessable as in ZooKeeper.';
+const DERIVED_PASSWORDS_NOTE =
+  'With quoll.zookeeperSessionPasswords=true, sessions survive a return to ZooKeeper, and their passwords stay as guessable as in ZooKeeper.';
 
 interface Loaded {
   readonly status: ZooKeeperStatus;
@@ -50,9 +55,11 @@ export async function runPreflight(
   host: ZooKeeperHost | null = null,
 ): Promise<number> {
   let data: object | null = null;
+  const isDerived = loaded.config?.zooKeeperSessionPasswords === true;
+  const passwordsNote = isDerived ? DERIVED_PASSWORDS_NOTE : RANDOM_PASSWORDS_NOTE;
   const code = await runChecks(loaded, terminal, clients, host, (found) => {
     if (isJson) data = factsOf(found);
-    else terminal.out(`${describe(found)}${BACKUP_NOTE}\n`);
+    else terminal.out(`${describe(found)}${BACKUP_NOTE}\n${passwordsNote}\n`);
   });
   // After the data has been read, which would delay the answers of the other servers.
   const { warnings = [], notChecked = [] } =
@@ -89,6 +96,7 @@ async function runChecks(
     ...startChecks(config, clients, terminal),
     () => checkWritable(config),
     () => findPurgedDirectories(config, disk),
+    async () => checkAdminPort(config),
     () => checkData(config, disk, terminal, onLoaded),
     // Last, so that ZooKeeper's own jute.maxbuffer wins if all advised lines are pasted in order.
     async () => (host === null ? [] : checkRunningZooKeeper(config, settings, host)),

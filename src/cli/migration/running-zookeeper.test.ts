@@ -36,7 +36,10 @@ async function machine(value = '') {
   const history = new TransactionLogBuilder();
   history.create('/app', value);
   await writeFiles(new NodeDisk(), `${root}/version-2`, history.files());
-  const file = write('zoo.cfg', `dataDir=${root}\nclientPort=2181\nclientPortAddress=127.0.0.1\n`);
+  const file = write(
+    'zoo.cfg',
+    `dataDir=${root}\nclientPort=2181\nclientPortAddress=127.0.0.1\nadmin.enableServer=false\n`,
+  );
   const addProcess = (pid: number, words: string[], environment: string | null = '') => {
     write(`proc/${pid}/cmdline`, `${words.join('\0')}\0`);
     if (environment !== null) write(`proc/${pid}/environ`, environment);
@@ -137,7 +140,7 @@ it('fails if a line contradicts an option, unless ZooKeeper has read the line', 
   startAt(0);
   expect(await preflight()).toMatchObject(result(2, /skipACL.*changed after ZooKeeper started/));
   startAt(uptime() + 60);
-  expect(await preflight()).toMatchObject(result(0, /zoo.cfg:4 and the JVM options.*skipACL/));
+  expect(await preflight()).toMatchObject(result(0, /zoo.cfg:5 and the JVM options.*skipACL/));
 });
 
 it('ignores wrappers and the servers of other directories, and says what it has not checked', async () => {

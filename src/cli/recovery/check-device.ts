@@ -9,7 +9,7 @@ const CACHE_IS_INTACT =
   'repairs its files from memory, and take a backup.';
 
 export interface DeviceCheckReport extends CheckReport {
-  /** False if the platform or the file system has no direct reads. */
+  /** False if the platform or the file system refuses or ignores direct reads. */
   readonly isFromDevice: boolean;
   /** The device is corrupt, but a start before the next reboot would lose nothing. */
   readonly isIntactInCache: boolean;

@@ -21,8 +21,7 @@ import {
 } from '../terminal.ts';
 import { checkDevice, type DeviceCheckReport } from './check-device.ts';
 
-const NOT_FROM_DEVICE =
-  'Direct reads are unavailable here, so the page cache may hide bad sectors.';
+const NOT_FROM_DEVICE = 'Some reads may have come from the page cache, which can hide bad sectors.';
 
 export interface CheckArguments {
   readonly dataLogDir?: string;

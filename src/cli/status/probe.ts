@@ -5,7 +5,12 @@ import { errorOf } from '../../base/error-of.ts';
 import { parseBoundedJson } from '../../base/json-size.ts';
 import type { Peer } from '../../io/network.ts';
 import { REASONS } from '../../server/service/reasons.ts';
-import { HEALTHY, type ServiceState, serviceState } from '../../server/service/state.ts';
+import {
+  type Condition,
+  HEALTHY,
+  type ServiceState,
+  serviceState,
+} from '../../server/service/state.ts';
 import { TLS_OPTIONS } from '../connection/missing-option.ts';
 
 const NO_ANSWER = `no valid answer to srvr; a TLS port needs ${TLS_OPTIONS}`;
@@ -83,6 +88,7 @@ function olderService(
   mode: string | undefined,
   health: Partial<HealthReport>,
   hasMembershipMismatch: boolean,
+  conditions: readonly Condition[] = [],
 ): ServiceState {
   const { phase = 'running', refusesWrites = false, isDiskStalled = false, diagnosis } = health;
   const isKnown = diagnosis !== undefined && Object.hasOwn(REASONS, diagnosis.cause);
@@ -99,7 +105,7 @@ function olderService(
     sequenceCounter: health.sequenceCounter ?? 0,
     hasMembershipMismatch,
     archive: health.archive ?? null,
-    conditions: isKnown ? [{ code: diagnosis.cause, servers: diagnosis.servers }] : [],
+    conditions: isKnown ? [{ code: diagnosis.cause, servers: diagnosis.servers }] : conditions,
   });
 }
 
@@ -125,11 +131,13 @@ async function askStandardWords(
   const refusesWrites =
     (isro === 'ro' && mode !== 'read-only') || field(mntr, 'zk_quoll_writes_refused') === '1';
   const hasMismatch = field(mntr, 'zk_quoll_membership_mismatch') === '1';
+  const isRemoved = field(mntr, 'zk_quoll_removed_voter') === '1';
+  const conditions: Condition[] = isRemoved ? [{ code: 'removed-voter' }] : [];
   return {
     membership,
     id: membership === undefined ? undefined : Number(field(conf, 'serverId')),
     usedBytes: Number(field(conf, 'dataDirSize')) + logBytes || undefined,
-    service: olderService(mode, { refusesWrites }, hasMismatch),
+    service: olderService(mode, { refusesWrites }, hasMismatch, conditions),
   };
 }
 

@@ -42,6 +42,7 @@ async function check(
     if (word === 'srvr')
       return `Zookeeper version: ${version}\nZxid: ${zxid}\nMode: ${id === 1 ? 'leader' : 'follower'}\n`;
     if (!words.includes(word)) return 'not in the whitelist';
+    if (word === 'mntr' && fault === 'removed') return 'zk_quoll_removed_voter\t1\n';
     if (word === 'mntr') return `zk_quoll_writes_refused\t${Number(fault === 'full')}\n`;
     const followers = [2, 3].map((id) => ({
       id,
@@ -224,6 +225,11 @@ it.each([STATUS.version, '3.9.5-abc'])(
     expect(found.slice(0, 4)).toEqual(['degraded', null, 'not-checked', 'not-checked']);
   },
 );
+
+it('finds a removed voter without hlth', async () => {
+  expect(await check(['', '', 'removed'], { words: ['mntr'] })).toContain('removed-voter');
+  expect(await check([], { words: ['mntr'] })).not.toContain('removed-voter');
+});
 
 it('computes the tolerance that an exhaustive search finds', () => {
   const voter = fc.record({ weight: fc.nat(3), group: fc.nat(2), health: fc.nat(5) });

@@ -192,7 +192,7 @@ export function warningsOf({ paths }: PolicyDocument, survey: Review): string[] 
     isIncomplete(survey) &&
       `${uncheckedSessions} sessions were not checked, and may be connected to a server that did not answer: ${printable(missing.slice(0, OTHERS_SHOWN).join(', '))}`,
     importedSessions > 0 &&
-      `${importedSessions} sessions come from ZooKeeper and have guessable passwords, so any client could close them; restart their applications`,
+      `${importedSessions} sessions have ZooKeeper's guessable passwords, so any client could close them; remove quoll.zookeeperSessionPasswords if it is set, and restart their applications`,
     paths['/']?.access === undefined &&
       'no entry for / has "access", so paths outside the entries stay open to every client',
   ].filter((warning) => warning !== false);

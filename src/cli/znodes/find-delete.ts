@@ -1,4 +1,5 @@
 import { printable } from '../../base/printable.ts';
+import type { Stat } from '../../protocol/records.ts';
 import { RAISE_HEAP, SubtreeError } from '../../subtree/errors.ts';
 import { checkPath, checkWritable, somePaths } from '../../subtree/paths.ts';
 import { type Leaf, type PrunePlan, planPrune, prune } from '../../subtree/prune.ts';
@@ -13,7 +14,9 @@ import { withSteps } from './steps.ts';
 /** Besides the characters of its path. */
 const LEAF_HEAP_BYTES = 250;
 const OLD_IS_NOT_UNUSED =
-  'Old does not mean unused: configuration and queue items match too. The mtime of a parent does not show that its children come and go, and deleting a parent resets its sequence counter.';
+  'Old does not mean unused: configuration and queue items match too. Deleting the parent of a lock, election or queue resets its sequence counter, and clients such as kazoo then fail with NoNode until the application restarts.';
+const USE_NOT_CHECKED =
+  'Could not check whether children have come and gone, because no scanned znode is younger than --older-than. Create a znode under the path now, and a later run can check from that time on, while that znode is younger than --older-than.';
 const WITHOUT_CHECK_STAT =
   'This server cannot compare and delete in one transaction, so each batch is compared just before it is deleted. A znode that is created again, or briefly gets a child, between those two steps is still deleted.';
 
@@ -22,9 +25,15 @@ export interface FindDeleteArguments extends FindArguments {
   readonly yes?: boolean;
 }
 
+interface Candidate extends Leaf {
+  readonly hasData: boolean;
+}
+
 interface Found {
-  readonly leaves: Leaf[];
-  withData: number;
+  readonly leaves: readonly Candidate[];
+  /** The matches that are left out, because their children have changed since `useCheckedSince`. */
+  readonly inUse: number;
+  readonly useCheckedSince: string | null;
 }
 
 export async function findAndDelete(run: Run, args: FindDeleteArguments): Promise<void> {
@@ -41,31 +50,44 @@ export async function findAndDelete(run: Run, args: FindDeleteArguments): Promis
   await tree.sync();
   const znodeRun = { ...run, zk: await sessions.client(), path };
   const before = new Date(Date.now() - olderThan).toISOString();
-  const { leaves, withData } = await withSteps((steps) =>
+  const { leaves, inUse, useCheckedSince } = await withSteps((steps) =>
     scan(znodeRun, { ...args, depth, childless: true }, steps),
   );
   if (args.dryRun) await printPaths(run, leaves);
   const plan = await withSteps((steps) => planPrune(tree, path, leaves, steps));
-  if (leaves.length > 0) terminal.err(summaryOf(plan, withData, before));
-  else if (args.dryRun) terminal.err(noMatchText(depth, before));
+  if (leaves.length > 0) terminal.err(summaryOf(plan, leaves, before));
+  else if (args.dryRun && inUse === 0) terminal.err(noMatchText(depth, before));
+  terminal.err(
+    useCheckedSince === null
+      ? `${USE_NOT_CHECKED}\n`
+      : `Checked for use since ${useCheckedSince}: skipping ${count(inUse, 'znode')} whose children have changed since then. Earlier use cannot be seen.\n`,
+  );
   if (args.dryRun) return terminal.err(`would delete ${count(leaves.length, 'znode')}\n`);
   if (leaves.length > 0 && !args.yes)
     await confirm(`Delete ${count(leaves.length, 'znode')}?`, terminal, run.stdin);
   const finishing =
     depth > 1
-      ? `${run.typed.text({ yes: false })}, which also finds the parents that are childless by now`
+      ? `${run.typed.text({ yes: false })}, which skips the parents that this run has emptied, unless it cannot check for use that far back`
       : run.typed.text();
   const { deleted, skipped } = await withSteps((steps) => prune(tree, plan, steps), finishing);
-  if (json) output.json({ path, deleted, skipped });
-  else output.line(`deleted ${count(deleted, 'znode')}; skipped ${skipped} that had changed`);
+  if (json) return output.json({ path, deleted, skipped, inUse, useCheckedSince });
+  const used = inUse > 0 ? `, and ${inUse} in use` : '';
+  output.line(`deleted ${count(deleted, 'znode')}; skipped ${skipped} that had changed${used}`);
 }
 
+/**
+ * A child's creation or deletion does not change its parent's mtime, only its pzxid, and a zxid has
+ * no time. A young znode's mzxid and mtime give one zxid a time after the cut-off, so a parent with
+ * that pzxid or a higher one has been used since. The lowest such mzxid reaches furthest back.
+ */
 async function scan(run: ZnodeRun, args: FindArguments, steps: ListOptions): Promise<Found> {
   const { signal, onProgress, heapBytesMax = Number.POSITIVE_INFINITY } = steps;
-  const found: Found = { leaves: [], withData: 0 };
+  const candidates: Candidate[] = [];
+  let known = null as Stat | null;
   let done = 0;
   let heapBytes = 0;
-  const onVisit = (): void => {
+  const onVisit = (young: Stat | null): void => {
+    if (young !== null && (known === null || young.mzxid < known.mzxid)) known = young;
     signal?.throwIfAborted();
     if (done % 1_000 === 0) onProgress?.({ phase: 'read', done, total: null });
     done++;
@@ -73,14 +95,15 @@ async function scan(run: ZnodeRun, args: FindArguments, steps: ListOptions): Pro
   for await (const [{ path, depth, stat }, isMatch] of matchesOf(run, args, onVisit)) {
     if (!isMatch || depth === 0 || stat === null || stat.ephemeralOwner !== 0n) continue;
     const { czxid, mzxid, pzxid } = stat;
-    found.leaves.push({ kind: 'prune', path, czxid, mzxid, pzxid });
-    if (stat.dataLength > 0) found.withData++;
+    candidates.push({ kind: 'prune', path, czxid, mzxid, pzxid, hasData: stat.dataLength > 0 });
     heapBytes += LEAF_HEAP_BYTES + 2 * path.length;
     if (heapBytes <= heapBytesMax) continue;
     const advice = `take them in parts, with --name or a longer --older-than, or ${RAISE_HEAP}`;
     throw new SubtreeError('tooLarge', `too many znodes match, and none was deleted; ${advice}`);
   }
-  return found;
+  const leaves = candidates.filter(({ pzxid }) => known === null || pzxid < known.mzxid);
+  const useCheckedSince = known && new Date(known.mtime).toISOString();
+  return { leaves, inUse: candidates.length - leaves.length, useCheckedSince };
 }
 
 async function printPaths({ output, json }: Run, leaves: readonly Leaf[]): Promise<void> {
@@ -95,7 +118,12 @@ function noMatchText(depth: number, before: string): string {
   return `No childless znode with an mtime before ${before} matches within a depth of ${depth}. A shorter --older-than or a larger --depth may find some.\n`;
 }
 
-function summaryOf({ leaves, hasCheckStat }: PrunePlan, withData: number, before: string): string {
+function summaryOf(
+  { hasCheckStat }: PrunePlan,
+  leaves: readonly Candidate[],
+  before: string,
+): string {
+  const withData = leaves.filter(({ hasData }) => hasData).length;
   const lines = [
     `Found ${count(leaves.length, 'childless znode')} with an mtime before ${before}, ${withData} of them with data:`,
     `  ${printable(somePaths(leaves.map(({ path }) => path)))}`,

@@ -1,5 +1,6 @@
 import { matchesGlob } from '../../base/glob.ts';
 import { NoAuthError, NoNodeError } from '../../client/errors.ts';
+import type { Stat } from '../../protocol/records.ts';
 import { pipelined } from './pipelined.ts';
 import type { ZnodeRun } from './run.ts';
 import { visitJson } from './subtree.ts';
@@ -26,11 +27,14 @@ export async function find(run: ZnodeRun, args: FindArguments): Promise<void> {
   }
 }
 
-/** Yields each znode whose name and stat match, and whether its data does too. */
+/**
+ * Yields each znode whose name and stat match, and whether its data does too. `onVisit` is called
+ * for every znode, with its stat if the znode is too young for `olderThan`.
+ */
 export function matchesOf(
   run: ZnodeRun,
   args: FindArguments,
-  onVisit: () => void = () => {},
+  onVisit: (young: Stat | null) => void = () => {},
 ): AsyncGenerator<readonly [Visit, boolean], void> {
   const { zk, path, fail } = run;
   const { depth, contains, ephemeral, childless, olderThan, minBytes = 0 } = args;
@@ -40,11 +44,11 @@ export function matchesOf(
   const bytesOf = ({ stat }: Visit): number => stat?.dataLength ?? 0;
   const test = (visit: Visit): Promise<boolean> | null => {
     const { stat } = visit;
-    onVisit();
-    if (!matchesGlob(glob, visit.name) || bytesOf(visit) < bytesMin) return null;
+    const isYoung = olderThan !== undefined && (stat === null || nowMs - stat.mtime < olderThan);
+    onVisit(isYoung ? stat : null);
+    if (isYoung || !matchesGlob(glob, visit.name) || bytesOf(visit) < bytesMin) return null;
     if (ephemeral && !stat?.ephemeralOwner) return null;
     if (childless && stat?.numChildren !== 0) return null;
-    if (olderThan !== undefined && (stat === null || nowMs - stat.mtime < olderThan)) return null;
     return contains ? hasText(run, visit.path, contains) : Promise.resolve(true);
   };
   return pipelined(traverse(zk, path, { depth, onDenied: fail }), test, bytesOf);

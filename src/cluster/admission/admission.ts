@@ -134,7 +134,10 @@ export class PeerAdmission implements AdmissionGate {
     return configuration !== undefined && isVoterIn(configuration, id) && !this.counts(id);
   }
 
-  get status(): Omit<AdmissionStatus, 'isRolledBack' | 'awaited' | 'serverAhead' | 'trustsLog'> {
+  get status(): Omit<
+    AdmissionStatus,
+    'isRolledBack' | 'isRemoved' | 'awaited' | 'serverAhead' | 'trustsLog'
+  > {
     return {
       unlisted: this.select(({ cause }) => cause === 'unlisted'),
       unreached: this.select(({ cause }) => cause === 'unreached'),
@@ -279,6 +282,7 @@ export class PeerAdmission implements AdmissionGate {
       watermark: paxos.status.watermark,
       candidacy: this.options.candidacy(),
       used: this.options.peerNotes.used,
+      lastSlot: paxos.status.lastSlot,
     });
   }
 

@@ -20,6 +20,8 @@ export interface PeerReport {
   readonly watermark: Watermark | null;
   readonly candidacy: Candidacy;
   readonly used: UsedAddresses;
+  /** The end of the sender's log, decided or not. Versions up to 0.9.0 send none, which is 0. */
+  readonly lastSlot: number;
 }
 
 /** What a member appends to its welcome. */
@@ -45,6 +47,7 @@ export function encodeReport(writer: Writer, report: PeerReport): void {
   writer.i32(report.candidacy.priority);
   writer.bool(report.candidacy.isHealthy);
   putUsed(writer, report.used);
+  writer.f64(report.lastSlot);
 }
 
 export function decodeReport(reader: Reader): PeerReport {
@@ -57,6 +60,7 @@ export function decodeReport(reader: Reader): PeerReport {
     watermark: takeWatermark(reader),
     candidacy: { priority: reader.i32(), isHealthy: reader.bool() },
     used: takeUsed(reader),
+    lastSlot: reader.remaining > 0 ? reader.f64() : 0,
   };
 }
 

@@ -14,6 +14,8 @@ export interface AdmissionStatus {
   readonly conflicts: readonly number[];
   /** This server has less than a peer remembers, and no leader has repaired it yet. */
   readonly isRolledBack: boolean;
+  /** This server was a voter and is no member now, but still follows a leader. */
+  readonly isRemoved: boolean;
   /** Voters of the file whose answers this server needs before it takes part in elections. */
   readonly awaited: readonly number[];
   /** A voter of the file whose later configuration keeps this server from leading. */

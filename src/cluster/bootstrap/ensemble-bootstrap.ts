@@ -186,7 +186,8 @@ export class EnsembleBootstrap {
       ensembleAgeMs: nowMs - (this.ensembleSeenMs ?? nowMs),
     };
     const plan = planJoin(facts, notes, options.gate?.facts ?? null);
-    this.obstacle = plan.kind === 'wait' ? obstacleOf(plan, facts, notes) : null;
+    const ownArchive = () => options.gate?.view() ?? [];
+    this.obstacle = plan.kind === 'wait' ? obstacleOf(plan, facts, notes, ownArchive) : null;
     if (plan.kind === 'wait') this.wait(plan, facts);
     else this.settle(plan.kind === 'refuse' ? new ReplacedError(plan.reason) : plan);
   }
@@ -246,7 +247,8 @@ export class EnsembleBootstrap {
     const refusals = notes.flatMap((one) => (one.refusal ? [[one.serverId, one.refusal]] : []));
     const why = refusals.length > 0 ? { refused: Object.fromEntries(refusals) } : {};
     // Each may wait for the others because its own name means 127.0.1.1 to it, as on Debian.
-    const fields = { servers, ...why, listensOn: listener.address };
+    const { advice } = this.obstacle ?? {};
+    const fields = { servers, ...why, listensOn: listener.address, ...(advice && { advice }) };
     if (servers.length > 0)
       this.log('warn', fields, 'bootstrap is waiting for unreachable servers');
     const unlike = latest(notes)

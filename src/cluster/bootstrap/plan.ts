@@ -14,7 +14,7 @@ import {
   serverIdsOf,
 } from '../peer-poll.ts';
 import { NOT_READY } from '../transport/listener.ts';
-import { coversArchive } from './archive-view.ts';
+import { type ArchiveView, coversArchive } from './archive-view.ts';
 import { chooseEnsemble } from './choose-ensemble.ts';
 import { Commitment } from './commitment.ts';
 import {
@@ -24,6 +24,7 @@ import {
   mayCreate,
 } from './creation.ts';
 import type { BootstrapNote, ReportedEnsemble } from './note.ts';
+import { orderedStartAdvice } from './ordered-start.ts';
 import { chooseSeed, epochAfter, type Seed } from './seeds.ts';
 import { lineDifferences, type OwnText, sameBootstrapText } from './texts.ts';
 
@@ -46,6 +47,8 @@ export interface EmptyServer extends CreationPolicy {
   readonly seed?: Seed | undefined;
   /** It has set aside an unused standalone history, so an absent voter may have a used one. */
   readonly ranStandalone?: boolean;
+  /** It has set aside data of any kind, so this is no first installation. */
+  readonly hasSetAside?: boolean;
 }
 
 export interface JoinFacts extends EmptyServer {
@@ -281,6 +284,7 @@ function archiveWait(
 export interface BootstrapObstacle {
   readonly code: 'several-ensembles' | 'awaiting-admission' | 'bootstrap-blocked';
   readonly detail?: string;
+  readonly advice?: string;
   readonly servers: readonly number[];
 }
 
@@ -289,6 +293,7 @@ export function obstacleOf(
   { reason, servers = [] }: BootstrapWait,
   facts: JoinFacts,
   notes: Notes,
+  ownArchive: () => ArchiveView = () => [],
 ): BootstrapObstacle | null {
   if (reason === 'ensembles') return { code: 'several-ensembles', servers };
   if (facts.waitedMs < LASTING_MS || reason === 'archive') return null;
@@ -297,7 +302,9 @@ export function obstacleOf(
   const missing = serverIdsOf(notes).filter((id) => !ready.includes(id));
   const causes = serverIdsOf(notes).flatMap((id) => causeAt(id, facts, notes) ?? []);
   const detail = causes.slice(0, CAUSES_NAMED_MAX).join('; ');
-  return { code: 'bootstrap-blocked', servers: [...servers, ...missing], detail };
+  const advice = orderedStartAdvice(facts, notes, ready, ownArchive);
+  const blocked = { servers: [...servers, ...missing], detail, ...(advice && { advice }) };
+  return { code: 'bootstrap-blocked', ...blocked };
 }
 
 /** The line in which a peer differs, or the direction in which no connection succeeds. */

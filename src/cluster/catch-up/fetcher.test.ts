@@ -47,6 +47,7 @@ function fetcherInto(sink: SnapshotSink | null, ...hosts: readonly (readonly str
         identity: null,
       })),
     target,
+    ownSnapshots: { makeRoom: () => !target.awaitsOwnSnapshot, setTransferring: () => {} },
     keepsUndoHistory: () => history.isKept,
     isUrgent: () => history.isUrgent,
   });

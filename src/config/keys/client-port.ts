@@ -128,6 +128,13 @@ export const sessions: KeySection = {
       defaultNote: '-1: 20 × tickTime',
     }),
     honoured(
+      'quoll.zookeeperSessionPasswords',
+      boolean,
+      'false',
+      'Gives new sessions the passwords that ZooKeeper derives from their ids, so that they survive `quoll export`. As in ZooKeeper, any client can then guess such a password, and take over or close the session. Existing sessions keep their passwords. Set it only when every server, observers included, runs 0.10.0 or later, because 0.9.0 reports such sessions as expired.',
+      { property: 'quoll.zookeeperSessionPasswords' },
+    ),
+    honoured(
       'nio.sessionlessCnxnTimeout',
       int(1, 'ms'),
       '10000',

@@ -1,5 +1,6 @@
 import { JUTE_MAXBUFFER_DEFAULT } from '../../base/limits.ts';
 import type { Disk } from '../../io/disk.ts';
+import { hasDerivedPassword } from '../../replica/sessions/passwords.ts';
 import { kindOf, NodeKind } from '../../state/node-kind.ts';
 import type { State } from '../../state/state.ts';
 import { nextInPreorder } from '../../state/tree/preorder.ts';
@@ -35,6 +36,8 @@ export interface ExportOptions extends OfflineIo {
 export interface Exported extends Rescued {
   readonly zxid: number;
   readonly sessions: number;
+  /** Those whose passwords ZooKeeper accepts. It reports the others as expired. */
+  readonly resumableSessions: number;
   /** JVM flags without which ZooKeeper would misread the data. */
   readonly requiredFlags: readonly string[];
   /** Subtrees that an interrupted command has left incomplete. ZooKeeper has no guards. */
@@ -92,8 +95,10 @@ async function write(options: ExportOptions, directory: string): Promise<Exporte
     await writeMarker(disk, directory, name, String(epochOf(zxid)));
   await copyMyid(disk, from.dataDir, into);
   const guarded = state.guards.map(({ path }) => path);
-  const sessions = state.sessions.size;
-  return { ...position, zxid, sessions, requiredFlags: requiredFlags(state), guarded };
+  const sessions = [...state.sessions.values()];
+  const resumable = sessions.filter((session) => hasDerivedPassword(options.secrets, session));
+  const counts = { sessions: sessions.length, resumableSessions: resumable.length };
+  return { ...position, zxid, ...counts, requiredFlags: requiredFlags(state), guarded };
 }
 
 /** What an interrupted export has left. Throws if the target has other data. */

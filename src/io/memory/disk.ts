@@ -26,7 +26,12 @@ export type DiskOperation =
   | 'close';
 
 /** Runs `task` when an operation of so many bytes has taken its time. */
-export type Schedule = (task: () => void, operation: DiskOperation, bytes: number) => void;
+export type Schedule = (
+  task: () => void,
+  operation: DiskOperation,
+  bytes: number,
+  path: string,
+) => void;
 
 /** A change of a directory: names and what they then stand for; null removes a name. */
 type EntryChange = readonly (readonly [name: string, inode: SimInode | null])[];
@@ -119,6 +124,7 @@ export class SimDisk implements Disk {
         },
         operation,
         0,
+        path,
       );
     });
   }
@@ -160,6 +166,7 @@ export class SimDisk implements Disk {
       },
       'write',
       answer.value ?? 0,
+      path,
     );
   }
 

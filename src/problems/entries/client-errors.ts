@@ -120,7 +120,7 @@ export const CLIENT_ERRORS: Entries = {
     see: ['docs/operating/reconfigure.md'],
   },
   'no-node': ordinary(
-    'the znode or its parent does not exist; if it was deleted by mistake, see `quoll explain accidental-delete`',
+    'the znode or its parent does not exist; if it was deleted by mistake, see `quoll explain accidental-delete`; if `quoll find --delete` has removed the parent of a lock, election or queue, create that parent again or restart the application',
   ),
   'node-exists': ordinary('a znode with this path already exists'),
   'not-empty': ordinary('the znode cannot be deleted while it has children'),

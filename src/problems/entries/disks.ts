@@ -30,6 +30,7 @@ export const DISKS: Entries = {
       'disk full: transferring leadership',
       'disk full: no space for the snapshot from a peer',
       'disk full: cannot restart from the received snapshot',
+      'disk full: waiting to start',
     ],
     see: [FULL],
   },
@@ -164,6 +165,20 @@ export const DISKS: Entries = {
     ],
     see: [DELETED],
   },
+  'memory-not-saved': {
+    severity: 'error',
+    title: 'a server was stopped while its data directory was lost, and its memory was not saved',
+    steps: [
+      'Stop no other server. If one reports `data-directory-lost`, its memory may be the last copy, so follow the steps that `quoll status` prints for it.',
+      'If the directory was only unmounted or moved, put it back before you start this server.',
+      'Otherwise, if a quorum still serves, replace the member. If not, restore the saved snapshot, backup or archive with the highest zxid. The field `zxid` names the last write that this server had.',
+    ],
+    clients: CANNOT_CONNECT,
+    causes:
+      'The server had no directory in which to save a last snapshot, or could not write it. An earlier last snapshot, if there is one, lacks the latest writes.',
+    logs: ['stopping while the data directory is lost: the data in memory was not saved'],
+    see: [DELETED],
+  } satisfies OwnEntry,
   'data-directory-unwritable': {
     clients: 'No change until the server exits.',
     causes: 'The owner or mode of its files has changed, or the volume has become read-only.',

@@ -153,6 +153,12 @@ export const STARTUP: Entries = {
     logs: ['the server lines still differ from the membership'],
     see: ['docs/operating/reconfigure.md#edit-the-server-lines'],
   },
+  'removed-voter': {
+    clients: 'No change, but the ensemble has fewer voters than running servers.',
+    causes:
+      "A removed server keeps its own line, which it needs in order to start, and follows the leader like an observer. An operator for Kubernetes that reads that line, such as Pravega's, does not add the server again after it has scaled down and up with the same volumes.",
+    see: ['docs/operating/reconfigure.md#add-a-server'],
+  },
   'outdated-server-lines': {
     severity: 'warning',
     title: 'the configuration file does not list the current voters',

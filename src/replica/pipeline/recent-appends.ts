@@ -27,8 +27,8 @@ export class RecentAppends {
   }
 
   /**
-   * The mean without the slowest append, which a pause of the process may have lengthened. Null if
-   * there were too few appends.
+   * The mean without the slowest append, because one stall does not make a disk slow. Null if there
+   * were too few appends.
    */
   trimmedMeanMs(nowMs: number): number | null {
     let count = 0;

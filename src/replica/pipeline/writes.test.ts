@@ -42,7 +42,7 @@ class Bench {
         this.start(`adopt ${fromSlot} ${clearsCorruption}`, done);
       },
     },
-    nowMs: () => this.nowMs,
+    clock: { monotonicMs: () => this.nowMs, after: () => () => {} },
     onDurable: (write, report) => {
       this.durable.push(write);
       this.appends.push(report?.bytes ?? null);
@@ -144,7 +144,7 @@ describe('disk writes', () => {
         saveState: () => {},
         adopt: () => {},
       },
-      nowMs: () => 0,
+      clock: { monotonicMs: () => 0, after: () => () => {} },
       onDurable: () => {},
       onFatal: (error) => bench.fatal.push(error),
     });

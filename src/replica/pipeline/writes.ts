@@ -1,7 +1,9 @@
 import { assert } from '../../base/assert.ts';
+import type { Clock } from '../../io/clock.ts';
 import type { Entry } from '../../paxos/entry.ts';
 import type { HardState } from '../../paxos/hard-state.ts';
 import type { DiskWrite } from '../../paxos/output.ts';
+import { DiskStopwatch } from './disk-stopwatch.ts';
 import { RecentAppends } from './recent-appends.ts';
 
 type Done = (error: Error | null) => void;
@@ -19,6 +21,8 @@ export interface PaxosAdoption {
  * Durable storage. Only one call is in flight at a time, and `done` is never called synchronously.
  */
 export interface DurableStore {
+  /** False while the write in flight takes many disk calls, as when it waits for a new file. */
+  readonly isInSingleCall?: boolean;
   append(entries: readonly Entry[], decidedSlot: number, done: Done): void;
   saveState(state: HardState, done: Done): void;
   adopt(adoption: PaxosAdoption, done: Done): void;
@@ -36,7 +40,8 @@ export interface AppendReport {
  */
 export class DiskWriteQueue {
   private readonly store: DurableStore;
-  private readonly nowMs: () => number;
+  private readonly clock: Pick<Clock, 'monotonicMs'>;
+  readonly stopwatch: DiskStopwatch;
   private readonly onDurable: (write: number, append: AppendReport | null) => void;
   private readonly onFatal: (error: Error) => void;
   private readonly queue: DiskWrite[] = [];
@@ -47,9 +52,11 @@ export class DiskWriteQueue {
   private startedMs = 0;
   /** How long the last completed call took. */
   lastTookMs = 0;
+  /** The part of that time that counts against the disk. */
+  lastDiskMs = 0;
   lastEndMs = 0;
   readonly recentAppends: RecentAppends = new RecentAppends();
-  private readonly earlierTookMs = new Float64Array(2);
+  private readonly earlierDiskMs = new Float64Array(2);
   /** The start and size of the latest write, or null if it is not an append. */
   private append: AppendReport | null = null;
   /** Bytes of entries that are not durable yet. */
@@ -68,13 +75,14 @@ export class DiskWriteQueue {
 
   constructor(options: {
     store: DurableStore;
-    nowMs: () => number;
+    clock: Pick<Clock, 'after' | 'monotonicMs'>;
     /** Every write up to this number, counted from 1, is durable. */
     onDurable: (write: number, append: AppendReport | null) => void;
     onFatal: (error: Error) => void;
   }) {
     this.store = options.store;
-    this.nowMs = options.nowMs;
+    this.clock = options.clock;
+    this.stopwatch = new DiskStopwatch(options.clock, () => this.store.isInSingleCall !== false);
     this.onDurable = options.onDurable;
     this.onFatal = options.onFatal;
   }
@@ -85,13 +93,19 @@ export class DiskWriteQueue {
 
   /** How long the call in flight has taken so far. A hold looks like a stalled disk. */
   get waitedMs(): number {
-    if (this.heldSinceMs !== null) return this.nowMs() - this.heldSinceMs;
-    return this.inFlight === 0 ? 0 : this.nowMs() - this.startedMs;
+    if (this.heldSinceMs !== null) return this.clock.monotonicMs() - this.heldSinceMs;
+    return this.inFlight === 0 ? 0 : this.clock.monotonicMs() - this.startedMs;
   }
 
-  /** The shortest of the last three calls, which a pause of the process does not lengthen. */
+  /** The part of `waitedMs` that counts against the disk. */
+  get diskWaitedMs(): number {
+    if (this.heldSinceMs !== null || this.inFlight === 0) return this.waitedMs;
+    return this.stopwatch.elapsedMs(this.clock.monotonicMs());
+  }
+
+  /** The shortest `lastDiskMs` of the last three calls. */
   get fastestRecentMs(): number {
-    return Math.min(...this.earlierTookMs, this.lastTookMs);
+    return Math.min(...this.earlierDiskMs, this.lastDiskMs);
   }
 
   /** No further write will complete: all are durable, or the disk has failed. */
@@ -139,15 +153,16 @@ export class DiskWriteQueue {
     const first = this.queue[0];
     if (first === undefined || this.failed) return;
     if (this.isHeld) {
-      this.heldSinceMs ??= this.nowMs();
+      this.heldSinceMs ??= this.clock.monotonicMs();
       if (this.done >= this.allowed) return;
     }
     this.append = null;
     this.inFlight = 1;
-    this.startedMs = this.nowMs();
+    this.startedMs = this.clock.monotonicMs();
     if (first.kind === 'append') this.appendAll();
     else if (first.kind === 'state') this.store.saveState(first.state, this.onDone);
     else this.store.adopt({ ...first, decidedSlot: first.decided }, this.onDone);
+    this.stopwatch.start(this.startedMs);
   }
 
   private appendAll(): void {
@@ -178,13 +193,14 @@ export class DiskWriteQueue {
     }
     for (const write of this.queue.splice(0, this.inFlight)) this.pendingBytes -= bytesOf(write);
     this.done += this.inFlight;
-    this.lastEndMs = this.nowMs();
-    this.earlierTookMs[0] = this.earlierTookMs[1] as number;
-    this.earlierTookMs[1] = this.lastTookMs;
+    this.lastEndMs = this.clock.monotonicMs();
+    this.earlierDiskMs[0] = this.earlierDiskMs[1] as number;
+    this.earlierDiskMs[1] = this.lastDiskMs;
+    this.lastDiskMs = this.stopwatch.stop(this.lastEndMs);
     this.lastTookMs = this.lastEndMs - this.startedMs;
     this.inFlight = 0;
     const { append } = this;
-    if (append !== null) this.recentAppends.record(this.lastTookMs, this.lastEndMs);
+    if (append !== null) this.recentAppends.record(this.lastDiskMs, this.lastEndMs);
     // Start the next write first, so that the disk works while this one's results are processed.
     this.next();
     if (this.isHeld) this.heldSinceMs ??= this.lastEndMs;

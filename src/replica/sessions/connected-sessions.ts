@@ -7,15 +7,19 @@ import { PendingResumes, type Resume } from '../../liveness/pending-resumes.ts';
 import { Err } from '../../protocol/constants.ts';
 import { CommandKind } from '../../state/command.ts';
 import { type ApplyOutcome, ApplyVerdict } from '../../state/outcome.ts';
-import { isSamePasswordHash } from '../../state/session-commands.ts';
 import type { State } from '../../state/state.ts';
 import { type AttachedClient, SessionAttachment } from './attachment.ts';
+import {
+  DERIVED_PASSWORD_MARKER,
+  isPasswordOf,
+  needsMarker,
+  type OfferedPassword,
+} from './passwords.ts';
 import type { SessionId, SessionIdGenerator } from './session-ids.ts';
 
 /** A connection's request to open or attach a session. */
-export interface OpeningRequest {
+export interface OpeningRequest extends OfferedPassword {
   readonly timeoutMs: number;
-  readonly passwordHash: Uint8Array;
   /** When the client asked for the session, on the monotonic clock. */
   readonly askedMs: number;
 }
@@ -26,6 +30,8 @@ interface Opening extends OpeningRequest {
   askedMs: number;
   /** Set if the session is kept alive meanwhile. */
   resume?: Resume;
+  /** The command carries the marker of a derived password instead of its hash. */
+  sendsMarker?: boolean;
 }
 
 /** Where commands that open or attach a session go. */
@@ -91,7 +97,8 @@ export class ConnectedSessions {
   attach(client: AttachedClient, high: number, low: number, request: OpeningRequest): void {
     const session = this.state.sessions.get(high, low);
     const opening: Opening = { client, ...request };
-    if (session !== undefined && isSamePasswordHash(session.passwordHash, request.passwordHash))
+    opening.sendsMarker = session !== undefined && needsMarker(request, session);
+    if (session !== undefined && isPasswordOf(request, session))
       opening.resume = {
         high,
         low,
@@ -128,11 +135,11 @@ export class ConnectedSessions {
     const opening = this.takeOpening(outcome.sequence);
     if (opening !== undefined) opening.client.opening = 0;
     if (opening !== undefined && outcome.error === Err.sessionMoved) {
-      this.attachAgain(opening, outcome);
+      this.attachAgain(opening, outcome.sessionHigh, outcome.sessionLow, outcome.generation);
       return;
     }
     if (timer === null) {
-      opening?.client.onAttached(null);
+      if (opening !== undefined) this.handleRefusal(opening, outcome);
       return;
     }
     const { sessionHigh: high, sessionLow: low } = outcome;
@@ -203,15 +210,28 @@ export class ConnectedSessions {
   }
 
   /**
+   * A server that lagged did not know the session when it sent the hash of the password. It knows
+   * the session now, because it has applied the refusal, and may find that the marker was needed.
+   */
+  private handleRefusal(opening: Opening, { sessionHigh, sessionLow }: ApplyOutcome): void {
+    const session = this.state.sessions.get(sessionHigh, sessionLow);
+    if (session === undefined || opening.sendsMarker || !needsMarker(opening, session)) {
+      opening.client.onAttached(null);
+      return;
+    }
+    opening.sendsMarker = true;
+    this.attachAgain(opening, sessionHigh, sessionLow, session.generation);
+  }
+
+  /**
    * Another connection attached the session since this one asked; the later one wins. But a client
    * that has given up this handshake would lose the session on the connection that it uses now.
    */
-  private attachAgain(opening: Opening, outcome: ApplyOutcome): void {
+  private attachAgain(opening: Opening, high: number, low: number, generation: number): void {
     if (opening.client.isInputEnded === true) {
       opening.client.onDetached();
       return;
     }
-    const { sessionHigh: high, sessionLow: low, generation } = outcome;
     this.submit(opening, CommandKind.attachSession, high, low, generation);
   }
 
@@ -229,7 +249,7 @@ export class ConnectedSessions {
     this.unsent.set(number, () => {
       const writer = this.sink.begin(kind, high, low, generation, number);
       writer.i32(opening.timeoutMs);
-      writer.buffer(opening.passwordHash);
+      writer.buffer(opening.sendsMarker ? DERIVED_PASSWORD_MARKER : opening.passwordHash);
       this.sink.end();
     });
     this.sendWaiting(opening.askedMs);

@@ -93,6 +93,7 @@ export class DeletedFileMonitor {
     this.isStopped = true;
     await this.checking;
     await this.check(true);
+    if (this.isDetached) this.options.lastSnapshot.logIfUnsaved();
     // Not earlier, because a write that waits for its directory now fails.
     await this.stop();
   }

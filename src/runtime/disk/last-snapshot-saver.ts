@@ -99,6 +99,17 @@ export class LastSnapshotSaver {
     }
   }
 
+  /** Call it after the last `save` of a shutdown. */
+  logIfUnsaved(): void {
+    const { io, file, replica } = this.options;
+    const { slot, zxid } = replica.state;
+    if (slot === 0 || slot === file.saved?.slot) return;
+    io.logger.error(
+      { dataDir: this.dataPaths.dataDir, zxid: zxidText(zxid) },
+      'stopping while the data directory is lost: the data in memory was not saved',
+    );
+  }
+
   private get paths(): StoragePaths {
     return { ...this.dataPaths, ...this.options.file.fallback };
   }

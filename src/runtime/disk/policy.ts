@@ -101,8 +101,13 @@ export class DiskFaultPolicy {
     return runAhead.waitedMs > this.options.stallMs && !this.isExhausted && !writes.isHeld;
   }
 
+  /** Blocked by the disk itself, and not by a lack of space or of CPU time. */
   get isStalled(): boolean {
-    return this.isBlocked && !this.awaitsSpace;
+    return this.isBlocked && !this.awaitsSpace && this.isDiskLate;
+  }
+
+  private get isDiskLate(): boolean {
+    return this.options.replica.writes.diskWaitedMs > this.options.stallMs;
   }
 
   /** The write in flight keeps failing on a full disk. If a retry hangs, the disk is stalled. */
@@ -137,7 +142,7 @@ export class DiskFaultPolicy {
     this.checkQuorum();
     const { stalledMs } = replica.runAhead;
     const isFull = !hasDiskSpace();
-    this.stalledChecks = stalledMs > this.options.stallMs ? this.stalledChecks + 1 : 0;
+    this.stalledChecks = stalledMs > 0 && this.isDiskLate ? this.stalledChecks + 1 : 0;
     if (this.stalledChecks === CHECKS_BEFORE_TRANSFER && replica.heldUpMs === 0 && this.isStalled)
       logger.warn({ stalledMs }, 'disk stalled: keeping new log entries in memory');
     this.checkClients(isFull);

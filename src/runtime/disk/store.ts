@@ -32,6 +32,10 @@ export class ReplicaStore implements DurableStore {
     this.options = options;
   }
 
+  get isInSingleCall(): boolean {
+    return this.options.storage.log.isWriting;
+  }
+
   append(entries: readonly Entry[], decidedSlot: number, done: Done): void {
     const { storage } = this.options;
     if (!storage.isLogAbsent || (entries.at(-1)?.slot ?? 0) <= decidedSlot) {

@@ -56,7 +56,7 @@ export function createReplica(
   const { serverId } = role;
   const { timeouts } = config;
   const levelMax = featureLevelMax(config, state);
-  const logFeatureLevel = featureLevelLogger(state.level, levelMax, logger);
+  const logFeatureLevel = featureLevelLogger(recovered, levelMax, io);
   const replica: Replica = new Replica({
     serverId,
     isDynamic: role.isDynamic,
@@ -100,7 +100,7 @@ export function createReplica(
     onDecided: (entries) => member?.decided(entries),
     onApplied: (entry) => {
       if (entry.kind === EntryKind.opening) hooks?.onServing?.(storage.identity.clusterId);
-      logFeatureLevel(state.level);
+      logFeatureLevel();
       hooks?.onDecided(entry);
       hooks?.onApplied(entry.slot, state.digestHigh, state.digestLow);
       events.onApplied(entry);

@@ -144,6 +144,7 @@ export class ReplicaInstance {
         ...this.files.conditions,
         ...this.progress.conditions,
         ...(peering?.slowConditions ?? []),
+        ...(member?.admissionStatus.isRemoved ? [{ code: 'removed-voter' } as const] : []),
       ],
       gossip: this.gossip,
       hasMembershipMismatch: () => member?.hasMembershipMismatch === true,
@@ -231,6 +232,7 @@ export class ReplicaInstance {
       sasl: io.sasl,
       localToken: io.localToken ?? null,
       memory: io.memory,
+      cachedChildrenMin: io.cachedChildrenMin,
       descriptorsMax: status.maxFileDescriptors(),
       hasDiskSpace: () => disk.acceptsWrites && !this.files.isDetached,
       isExhausted: () => disk.isExhausted || this.files.isDetached,
@@ -380,6 +382,7 @@ export class ReplicaInstance {
     await left;
     await archived;
     if (cause === 'restart') await this.settleDisk();
+    this.replica.writes.stopwatch.close();
     if (isWritten && (await this.drain.diskWrites())) await storage.close();
   }
 
@@ -412,6 +415,8 @@ export class ReplicaInstance {
     // No client or peer is connected, so this acknowledges nothing.
     if (this.replica.writes.isHeld) this.replica.writes.release();
     await new Promise<void>((resolve) => this.replica.whenWritten(resolve));
+    // The peer's snapshot replaces it. A repair is finished, in case the installation fails.
+    if (!this.snapshotter.owesRepair) this.replica.state.abandonSnapshot();
     await this.snapshotter.settled();
   }
 
@@ -444,6 +449,7 @@ export class ReplicaInstance {
       writeSnapshot: () => {
         if (storage.snapshots.newestSlot < this.replica.state.slot) this.repairWithSnapshot();
       },
+      ownSnapshots: this.snapshotter.precedence,
       suggestSnapshot: () => {
         const { replica, snapshotter } = this;
         const writeSnapshot = (): void => this.requestSnapshot();

@@ -75,7 +75,12 @@ function roleOf(
       handOver,
       state: { slot: 0 },
       liveness: { lag: new LagMeter(), sampleLag: () => {} },
-      writes: { isHeld: false },
+      writes: {
+        isHeld: false,
+        get diskWaitedMs() {
+          return replica.stalledMs ?? replica.heldUpMs;
+        },
+      },
       leases: {
         reports: {
           unansweredMs: () => (replica.unansweredMs === undefined ? 0 : replica.unansweredMs),

@@ -108,10 +108,19 @@ export class MemberAdmission {
       ...found,
       unlistedBy: votes(this.options.role.serverId) ? found.unlistedBy.filter(votes) : [],
       isRolledBack: paxos?.status.isRolledBack === true,
+      isRemoved: this.isRemoved,
       awaited: election?.awaited ?? [],
       serverAhead: election?.serverAhead ?? null,
       trustsLog: this.options.role.peerNotes.trustsLog,
     };
+  }
+
+  /** A new server follows without being a member too, but has never been a voter. */
+  private get isRemoved(): boolean {
+    const { role, membership } = this.options;
+    const isOutside = membership()?.members.every(({ id }) => id !== role.serverId) === true;
+    const hasLeader = this.running?.replica.hasLeader === true;
+    return isOutside && hasLeader && role.peerNotes.knownVoters.includes(role.serverId);
   }
 
   get startWaitState(): StartWaitState | null {

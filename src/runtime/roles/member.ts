@@ -284,6 +284,7 @@ export class MemberRole extends ReplicatedRole implements ServerRole {
       awaitsReplacement,
       conflictingCopy: this.conflictingCopy(),
       ranStandalone: this.setAside.some(({ reason }) => reason === UNUSED),
+      hasSetAside: this.setAside.length > 0,
       seed: this.seed,
       commit,
       gate: this.gate,

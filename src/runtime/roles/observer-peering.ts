@@ -82,6 +82,7 @@ export class ObserverPeering implements Peering {
       prefersSnapshot: options.prefersSnapshot,
       keepsUndoHistory: () => this.target.keepsUndoHistory,
       leaderDecidedSlot: () => this.leaderDecidedSlot,
+      ownSnapshots: options.ownSnapshots,
       hold: role.logHold,
       peers: () => this.sources(),
       target: this.target,

@@ -12,7 +12,7 @@ import type { Platform } from '../io.ts';
 /** Debian's script, which stays after `apt remove`. A purge runs it, and it deletes `PURGED`. */
 const PURGE_SCRIPT = '/var/lib/dpkg/info/zookeeper.postrm';
 const ZOOKEEPER_HOME = '/var/lib/zookeeper';
-const PURGED = [ZOOKEEPER_HOME, '/var/log/zookeeper'];
+export const PURGED: readonly string[] = [ZOOKEEPER_HOME, '/var/log/zookeeper'];
 /** As in tools/packages/files/zoo.cfg. A second server on the machine has another port. */
 const SAMPLE = { dataDir: '/var/lib/quoll', clientPort: 2_181 };
 /** In /run. quoll.service writes it as root, because only ZooKeeper's user can read its home. */

@@ -22,6 +22,7 @@ import type { StorageError } from '../../storage/errors.ts';
 import { pathsOf } from '../../storage/files.ts';
 import type { ClientListener } from '../client-listener.ts';
 import type { Platform, StartupResults, TestSettings } from '../io.ts';
+import { checkAdminPort } from './admin-port.ts';
 import type { Offer } from './bootstrap.ts';
 import { syncClosedWindow, type TakeOverCancelWindow } from './cancel.ts';
 import { type FencedEnd, readFencedEnd, writeFencedEnd } from './late-writes.ts';
@@ -83,6 +84,7 @@ async function loadAndFence(
 ): Promise<Offer> {
   const { disk, logger } = io;
   const { dataDir, dataLogDir, ensemble } = config;
+  logWarnings(io, checkAdminPort(config));
   let onProgress = progressLogger(io);
   const reader = openReader(config, io, (progress) => onProgress(progress));
   const check = async (): Promise<number> => {
@@ -165,8 +167,11 @@ async function rehearse(
 
 /** Returns the errors. */
 function logWarnings({ logger }: TakeOverIo, findings: readonly Finding[]): Finding[] {
-  for (const { severity, what, advice } of findings)
-    if (severity === 'warning') logger.warn({ what, advice }, 'take-over warning');
+  for (const { severity, what, advice } of findings) {
+    // The preflight prints a line for zoo.cfg on a line of its own, which a log field cannot do.
+    const fields = { what, advice: advice.replace(/\n */g, ' ') };
+    if (severity === 'warning') logger.warn(fields, 'take-over warning');
+  }
   return findings.filter(({ severity }) => severity === 'error');
 }
 

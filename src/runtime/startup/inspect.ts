@@ -25,7 +25,7 @@ import { isFormatted } from '../../storage/superblock/superblock.ts';
 import type { Platform } from '../io.ts';
 import { isCancellable } from '../seed/cancel.ts';
 import { type FencedEnd, readFencedEnd } from '../seed/late-writes.ts';
-import { temporaryTakeOverError } from './volumes.ts';
+import { misplacedLinkError, temporaryTakeOverError } from './volumes.ts';
 
 /** What a start finds in the data directory. ../README.md describes each file. */
 export interface DirectoryContents {
@@ -58,6 +58,8 @@ export interface DirectoryContents {
   readonly unloadedZooKeeperData: StorageError | null;
   /** Why the result of a take-over would be lost with the container. */
   readonly temporaryTakeOver: StorageError | null;
+  /** Why a new tree would hide data behind a link. Searched for only if there is no data. */
+  readonly misplacedLink: Error | null;
   /** Searched for only if a take-over finds no data. */
   readonly misplaced: MisplacedData;
   /** `quoll cancel-take-over` may undo the take-over. */
@@ -90,6 +92,7 @@ export const NOTHING_FOUND: DirectoryContents = {
   zooKeeper: { fence: null, file: null, isInLogDirectory: false },
   unloadedZooKeeperData: null,
   temporaryTakeOver: null,
+  misplacedLink: null,
   misplaced: { inside: [], elsewhere: [] },
   isCancellable: false,
 };
@@ -134,8 +137,9 @@ export async function inspectDirectory(
     isInLogDirectory: inventory.files.some(({ folder }) => folder === logs),
   };
   const unloadedZooKeeperData = misplacedZooKeeperError(inventory.files);
+  const hasNoData = !own.isFormatted && zooKeeper.file === null;
   const misplaced =
-    config.takeOver !== 'false' && !own.isFormatted && zooKeeper.file === null
+    config.takeOver !== 'false' && hasNoData
       ? await findMisplacedData(disk, [dataDir, dataLogDir])
       : NOTHING_FOUND.misplaced;
   const zooKeeperEnd = await readFencedEnd(disk, dataDir);
@@ -146,6 +150,7 @@ export async function inspectDirectory(
     zooKeeper,
     unloadedZooKeeperData,
     temporaryTakeOver: temporaryTakeOverError(io.mounts, config),
+    misplacedLink: hasNoData ? await misplacedLinkError(io.mounts, config) : null,
     misplaced,
     zooKeeperEnd,
   };

@@ -115,6 +115,7 @@ function planSource(
   if (fence === 'complete') return { kind: 'spent-seed' };
   if (found.unloadedZooKeeperData !== null) return refuse(found.unloadedZooKeeperData);
   if (file === null) {
+    if (found.misplacedLink !== null) return refuse(found.misplacedLink);
     // Files on its own volume contradict a first installation. Others may be another service's.
     const isFirstInstall = config.isFirstInstall && found.misplaced.inside.length === 0;
     return { kind: takesOver(config) && !isFirstInstall ? 'no-zookeeper-data' : 'empty' };

@@ -250,7 +250,10 @@ export class RoleStart {
     const clusterId = found.isFormatted ? null : await role.discoverClusterId();
     await this.window.close();
     status.enter('recovering');
-    const { storage, recovered } = await runner.recover(clusterId, this.offer?.state ?? undefined);
+    const written = this.offer?.state ?? undefined;
+    const { storage, recovered } = found.isFormatted
+      ? await runner.recoverWhenSpace(written)
+      : await runner.recover(clusterId, written);
     await warnOfStrayData(io, config);
     const plan = planHistory(config, rolePlan, found, historyOf(storage, recovered));
     if (plan.kind === 'refuse') throw plan.error;

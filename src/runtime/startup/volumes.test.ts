@@ -1,3 +1,4 @@
+import { posix } from 'node:path';
 import { expect, it } from 'vitest';
 import { type LogFields, silentLogger } from '../../io/logger.ts';
 import { parseMounts } from '../../io/node/files/mounts.ts';
@@ -12,6 +13,7 @@ const NAMED = '/var/lib/docker/volumes/zk/_data';
 const TMPFS = '/';
 const DIRECTORIES = { dataDir: '/data', dataLogDir: '/datalog' };
 const BOTH = ['/data', '/datalog'];
+const FILES = ['/mnt/version-2/log.1', '/srv/quoll/log/0000000000000001.qlog', '/opt/quoll/bin'];
 
 function mountsWith(sources: Record<string, string>) {
   const all = { '/data': ANONYMOUS, '/datalog': ANONYMOUS, '/etc/zookeeper': NAMED, ...sources };
@@ -22,10 +24,13 @@ function mountsWith(sources: Record<string, string>) {
   return parseMounts(`1 0 0:9 / / rw - overlay overlay rw\n${lines.join('')}`, (path) => path);
 }
 
-function warned(sources: Record<string, string>, config = DIRECTORIES) {
+async function warned(sources: Record<string, string>, config = DIRECTORIES) {
   const lines: LogFields[] = [];
   const logger = { ...silentLogger, warn: (fields: LogFields) => void lines.push(fields) };
-  const notes = warnOfTemporaryVolumes({ mounts: mountsWith(sources), logger }, config);
+  const peek = async (folders: readonly string[]) =>
+    FILES.filter((file) => folders.includes(posix.dirname(file)));
+  const mounts = { ...mountsWith(sources), peek };
+  const notes = await warnOfTemporaryVolumes({ mounts, logger }, config);
   expect(notes).toHaveLength(lines.length);
   return lines.flatMap(({ directories, unusedMounts = [] }) => [directories, unusedMounts]);
 }
@@ -39,13 +44,15 @@ it.each<[Record<string, string>, string[][]]>([
   [{ '/datalog': NAMED }, [['/data'], []]],
   [{ '/opt/zookeeper-3.4.13/data': NAMED }, [BOTH, ['/opt/zookeeper-3.4.13/data']]],
   [{ '/data/version-2': NAMED }, [BOTH, ['/data/version-2']]],
-])('names the temporary directories and the unused mounts of %j', (sources, expected) => {
-  expect(warned(sources)).toEqual(expected);
+  [{ '/mnt': NAMED, '/srv': NAMED, '/opt': NAMED, '/certs': NAMED }, [BOTH, ['/mnt', '/srv']]],
+  [{ '/data': NAMED, '/datalog': NAMED, '/mnt': NAMED }, []],
+])('names the temporary directories and the unused mounts of %j', async (sources, expected) => {
+  expect(await warned(sources)).toEqual(expected);
 });
 
-it("tells a mounted parent from the container's own file system", () => {
+it("tells a mounted parent from the container's own file system", async () => {
   const config = { dataDir: '/my zk/data', dataLogDir: '/my zk2' };
-  expect(warned({ '/my\\040zk': NAMED }, config)).toEqual([['/my zk2'], []]);
+  expect(await warned({ '/my\\040zk': NAMED }, config)).toEqual([['/my zk2'], []]);
 });
 
 it('refuses only a new take-over whose result would not outlive the files of ZooKeeper', () => {

@@ -1,12 +1,15 @@
-/** Finds the data directories that a container would lose when it is removed. */
+/** Finds data that a container would lose when it is removed, or would overlook when it starts. */
 import { shellWord } from '../../base/shell-word.ts';
 import type { ServerConfig } from '../../config/server-config.ts';
 import { unusable } from '../../datadir/unusable.ts';
 import { VERSION_DIRECTORY } from '../../datadir/zookeeper/directory.ts';
 import type { ContainerMounts } from '../../io/mounts.ts';
 import type { Condition } from '../../server/service/state.ts';
+import { isZooKeeperFile } from '../../storage/directory/zookeeper-fence.ts';
 import type { StorageError } from '../../storage/errors.ts';
 import { pathsOf } from '../../storage/files.ts';
+import { isSegmentName } from '../../storage/log/segment-file.ts';
+import { isSuperblockName } from '../../storage/superblock/superblock.ts';
 import type { Platform } from '../io.ts';
 
 type Directories = Pick<ServerConfig, 'dataDir' | 'dataLogDir'>;
@@ -16,22 +19,40 @@ const TEMPORARY_LOG =
 const TEMPORARY_DATA = 'the data is not on a persistent volume; it will be lost with the container';
 /** Where images of ZooKeeper keep their data, such as wurstmeister's /opt/zookeeper-3.4.13/data. */
 const DATA_MOUNT = /\/(bitnami|zookeeper|zookeeper\/log|[^/]*data(log)?|version-2)$/;
-const OTHER_MOUNT = /^\/(etc|run|var\/log)\//;
+const OTHER_MOUNT = /^\/(dev|etc|proc|run|sys|var\/log)\//;
+/** Bitnami's and Confluent's data directories, which the image has too. */
+const OTHER_IMAGES = [
+  '/bitnami/zookeeper/data',
+  '/var/lib/zookeeper/data',
+  '/var/lib/zookeeper/log',
+];
+const IMAGE_DIRECTORIES = [...OTHER_IMAGES, '/bitnami', '/bitnami/zookeeper', '/var/lib/zookeeper'];
+/** The image falls back to this `dataDir` if those directories are empty. */
+const DEFAULT_DATA_DIR = '/data';
+
+/** A fault of the image or its volumes, so the exit code is that of a wrong configuration. */
+export class MisplacedLinkError extends Error {
+  override readonly name = 'MisplacedLinkError';
+}
 
 /** Logs the warning, and returns the note for `quoll status`. */
-export function warnOfTemporaryVolumes(
+export async function warnOfTemporaryVolumes(
   { mounts, logger }: Pick<Platform, 'mounts' | 'logger'>,
   config: Directories,
-): Condition[] {
+): Promise<Condition[]> {
   if (mounts === undefined) return [];
   const directories = temporaryDirectories(mounts, config);
   if (directories.length === 0) return [];
   const paths = pathsOf(config.dataDir, config.dataLogDir);
   const used = [paths.own, paths.log].map((path) => mounts.holding(path));
-  const unusedMounts = mounts.all
+  const others = mounts.all
     .filter((mount) => !mount.isTemporary && !used.includes(mount))
     .map(({ point }) => point)
-    .filter((point) => DATA_MOUNT.test(point) && !OTHER_MOUNT.test(point));
+    .filter((point) => !OTHER_MOUNT.test(`${point}/`));
+  const isForData = await Promise.all(
+    others.map((point) => DATA_MOUNT.test(point) || holdsData(mounts, point)),
+  );
+  const unusedMounts = others.filter((_, i) => isForData[i]);
   const fields = {
     directories,
     ...(unusedMounts.length > 0 && { unusedMounts }),
@@ -59,6 +80,74 @@ export function temporaryTakeOverError(
     "the volume holds only ZooKeeper's files, so Quoll's files beside it would be lost with the container",
     `Keep this mount, and add a named volume or a host directory at ${directories.join(' and at ')}`,
   );
+}
+
+/**
+ * Why a container must not begin a new tree. `ln -s /mnt DIRECTORY` is meant to put DIRECTORY on a
+ * volume. If the image already has DIRECTORY, the command succeeds, but creates DIRECTORY/mnt, and
+ * the server would serve an empty tree beside the data.
+ */
+export async function misplacedLinkError(
+  mounts: ContainerMounts | undefined,
+  { dataDir, dataLogDir }: Directories,
+): Promise<MisplacedLinkError | null> {
+  if (mounts === undefined) return null;
+  const own = [dataDir, dataLogDir].map(mounts.realPathOf);
+  const intended = new Set([...own, ...(own[0] === DEFAULT_DATA_DIR ? OTHER_IMAGES : [])]);
+  const searches = [...intended].flatMap((path) =>
+    [path, ...IMAGE_DIRECTORIES.filter((parent) => path.startsWith(`${parent}/`))].map(
+      (directory) => findLinkToData(mounts, directory, path, own),
+    ),
+  );
+  return (await Promise.all(searches)).find((error) => error !== null) ?? null;
+}
+
+/** Looks for a link in `directory` with which `path` would hold data, were it in place of it. */
+async function findLinkToData(
+  mounts: ContainerMounts,
+  directory: string,
+  path: string,
+  own: readonly string[],
+): Promise<MisplacedLinkError | null> {
+  const below = path.slice(directory.length);
+  const candidates = (await mounts.linksIn(directory)).flatMap(({ name, target }) => {
+    // A relative target may have been written for the intended place of the link, one level up.
+    const starts = target.startsWith('/') ? [''] : [`${directory}/`, `${directory}/../`];
+    return starts.map((start) => ({ name, data: normalize(start + target + below) }));
+  });
+  // The inventory has judged the server's own directories, where an unused log file is no data.
+  const others = candidates.filter(({ data }) => !own.includes(data));
+  const hasData = await Promise.all(others.map(({ data }) => holdsData(mounts, data)));
+  const found = others[hasData.indexOf(true)];
+  if (found === undefined) return null;
+  return new MisplacedLinkError(
+    `the link ${directory}/${found.name} is inside ${directory} instead of in its place, so the server would ignore the data in ${found.data} and start with an empty tree. ` +
+      `To use that data, remove ${directory} from the image before you create the link, or mount the data at ${path}. To start without it, remove the link`,
+  );
+}
+
+/** Whether a server of Quoll or ZooKeeper has used this as its `dataDir` or `dataLogDir`. */
+export async function holdsData(mounts: ContainerMounts, directory: string): Promise<boolean> {
+  const { own, log } = pathsOf(directory);
+  const isDataIn = new Map([
+    [own, isSuperblockName],
+    [log, isSegmentName],
+    [`${directory}/${VERSION_DIRECTORY}`, isZooKeeperFile],
+  ]);
+  return (await mounts.peek([...isDataIn.keys()])).some((path) => {
+    const slash = path.lastIndexOf('/');
+    return isDataIn.get(path.slice(0, slash))?.(path.slice(slash + 1));
+  });
+}
+
+/** Resolves `.` and `..` without asking the file system, whose mount may be dead. */
+function normalize(absolute: string): string {
+  const names: string[] = [];
+  for (const name of absolute.split('/')) {
+    if (name === '..') names.pop();
+    else if (name !== '' && name !== '.') names.push(name);
+  }
+  return `/${names.join('/')}`;
 }
 
 function temporaryDirectories(mounts: ContainerMounts, config: Directories): string[] {

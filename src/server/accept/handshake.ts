@@ -4,7 +4,9 @@ import type { Work } from '../../io/slices.ts';
 import { shouldFailOver } from '../../liveness/leaderless.ts';
 import { Op } from '../../protocol/constants.ts';
 import { isLoopbackHost } from '../../protocol/server-line.ts';
+import { sessionPassword } from '../../protocol/session-password.ts';
 import type { SessionAttachment } from '../../replica/sessions/attachment.ts';
+import { DERIVED_PASSWORD_MARKER, offeredPassword } from '../../replica/sessions/passwords.ts';
 import { mayBeRestored } from '../../state/ensemble-commands.ts';
 import type { Caller, SessionInfo } from '../caller.ts';
 import { KeeperFraming, uncountedHandshakeBytes } from '../keeper/framing.ts';
@@ -48,7 +50,8 @@ export class ConnectHandshake {
   framing: KeeperFraming | null = null;
   private readonly caller: Caller;
   private readonly answerWord: WordHandler<string | WordResponse>;
-  private password: Uint8Array = NO_PASSWORD;
+  /** Null while a new session awaits the id from which its password is derived. */
+  private password: Uint8Array | null = NO_PASSWORD;
   /** Clients before 3.4 leave the read-only byte out, and get a response without it. */
   private readOnlyByte = false;
   private acceptsReadOnly = false;
@@ -173,7 +176,12 @@ export class ConnectHandshake {
     }
     const readOnly = clients === 'read-only';
     if (readOnly && this.acceptsReadOnly && !isNew) {
-      this.refuseResume({ high, low, lastZxidSeen, passwordHash: secrets.sha256(password) });
+      this.refuseResume({
+        high,
+        low,
+        lastZxidSeen,
+        ...offeredPassword(secrets, high, low, password),
+      });
       return;
     }
     const isRefused = readOnly ? !this.acceptsReadOnly : clients === 'existing-only';
@@ -200,11 +208,18 @@ export class ConnectHandshake {
       return;
     }
     caller.phase = 'opening';
-    if (!isNew) counters.revalidations++;
-    this.password = isNew ? secrets.randomBytes(PASSWORD_BYTES) : password;
-    const hash = secrets.sha256(this.password);
-    if (isNew) this.open(timeoutMs, hash);
-    else replica.attachSession(caller, high, low, timeoutMs, hash);
+    if (isNew) this.open(timeoutMs);
+    else this.resume(high, low, timeoutMs, password);
+  }
+
+  /** The session decides which password is right, never `zooKeeperSessionPasswords`. */
+  private resume(high: number, low: number, timeoutMs: number, password: Uint8Array): void {
+    const { caller } = this;
+    const { replica, secrets, counters } = caller.context;
+    counters.revalidations++;
+    this.password = password;
+    const offered = offeredPassword(secrets, high, low, password);
+    replica.attachSession(caller, high, low, timeoutMs, offered);
   }
 
   /** A logged session cannot be resumed without a quorum. */
@@ -224,9 +239,12 @@ export class ConnectHandshake {
     context.disconnectedReaders?.noteClosed(this.attachment, context.replica.clock.monotonicMs());
   }
 
-  private open(timeoutMs: number, passwordHash: Uint8Array): void {
+  private open(timeoutMs: number): void {
     const { caller } = this;
-    const { replica } = caller.context;
+    const { replica, limits, secrets } = caller.context;
+    const password = limits.zooKeeperSessionPasswords ? null : secrets.randomBytes(PASSWORD_BYTES);
+    const passwordHash = password === null ? DERIVED_PASSWORD_MARKER : secrets.sha256(password);
+    this.password = password;
     const delayMs = caller.meter?.opening(timeoutMs) ?? 0;
     const open = (): void => {
       if (caller.phase === 'opening') replica.openSession(caller, timeoutMs, passwordHash);
@@ -256,7 +274,8 @@ export class ConnectHandshake {
     writer.i32(this.framing?.version ?? 0);
     writer.i32(session?.timeoutMs ?? 0);
     writer.i64Halves(session?.high ?? 0, session?.low ?? 0);
-    writer.buffer(session === null ? NO_PASSWORD : this.password);
+    if (session === null) writer.buffer(NO_PASSWORD);
+    else writer.buffer(this.password ?? sessionPassword(session.high, session.low));
     if (this.readOnlyByte) writer.bool(readOnly);
     writer.patchI32(at, writer.at - at - 4);
     this.password = NO_PASSWORD;

@@ -42,7 +42,8 @@ export class ReadBatchExecutor {
     this.caller = caller;
     this.readCaller = readCaller;
     this.out = out;
-    this.listings = new KeeperListings(caller.context.state, readCaller, bytesMax);
+    const { state, childLists } = caller.context;
+    this.listings = new KeeperListings(state, readCaller, childLists, bytesMax);
   }
 
   /**
@@ -97,14 +98,15 @@ export class ReadBatchExecutor {
     if (opcode === Op.listRecursive) return listings.recursive(path, read.limit, out);
     if (opcode === Op.listWithData) return listings.withData(path, read, out);
     if (opcode === Op.filteredList) return listings.filtered(path, read.filter, out);
-    const { query } = this.caller.context.state;
+    const { state, childLists } = this.caller.context;
     const from = out.at;
-    const code = query[PLAIN_READS[opcode] as PlainRead](
+    const code = state.query[PLAIN_READS[opcode] as PlainRead](
       path,
       0,
       path.length,
       this.readCaller,
       out,
+      childLists,
     );
     listings.spentBytes += out.at - from;
     if (opcode === Op.getData) listings.dataBytes += out.at - from;

@@ -24,7 +24,7 @@ const NO_MEMORY =
 
 /** Runs ZooKeeper's form of multiRead, and logs a refusal. */
 export function multiReadWithinLimits(caller: Caller, reader: Reader): number {
-  const { state, limits, rejectionLog } = caller.context;
+  const { state, limits, rejectionLog, childLists } = caller.context;
   const { query } = state;
   const { opsMax, resultBytesMax } = limits.multiRead;
   const bytesMin =
@@ -34,7 +34,7 @@ export function multiReadWithinLimits(caller: Caller, reader: Reader): number {
     resultBytes: resultBytesMax ?? MULTI_READ_RESULT_BYTES_DEFAULT,
     replyBytes: replyBytesMax(caller, bytesMin),
   };
-  const code = query.multiRead(reader, caller, caller.replies.writer, bounds);
+  const code = query.multiRead(reader, caller, caller.replies.writer, bounds, childLists);
   countReply(caller);
   const exceeded = query.exceededBound;
   if (exceeded === null) return code;
@@ -77,6 +77,8 @@ export function passedKeeperReadBytesMax({
   context: { pool },
   replies: { output },
 }: Caller): number {
+  // A larger reply would only be built to close its connection.
+  if (pool.unreadBytes > pool.passedReadBytesMax) return OUTPUT_HIGH_WATER_BYTES;
   const ownBytes = REPLY_OUTPUT_SHARE * pool.clientBytesMax - output.bytes;
   const bytes = Math.min(output.freeBytes, ownBytes, KEEPER_ATOMIC_READ_BYTES_MAX);
   return Math.max(KEEPER_READ_BYTES_MAX, Math.floor(bytes));
@@ -89,6 +91,6 @@ function replyBytesMax({ context: { pool }, replies }: Caller, bytesMin: number)
 }
 
 /** Otherwise all reads of one turn would find the same memory free. */
-export function countReply({ replies: { output } }: Caller): void {
+function countReply({ replies: { output } }: Caller): void {
   if (output.bytes > OUTPUT_HIGH_WATER_BYTES) output.countMemory();
 }

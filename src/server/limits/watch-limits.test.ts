@@ -19,7 +19,8 @@ let paths = 0;
 const nextPath = (): string => `/${paths++}`.padEnd(PATH_LENGTH, 'x');
 
 function start(): TestServer {
-  const memory = memoryBudget({ heapBytes: 3 * LIMIT, totalBytes: 2 ** 30 });
+  const budget = memoryBudget({ heapBytes: 3 * LIMIT, totalBytes: 2 ** 30 });
+  const memory = { ...budget, watchBytes: LIMIT };
   return new TestServer({ memory, frameBytesMax: 2 ** 21 });
 }
 

@@ -4,14 +4,13 @@ import { type Subscriptions, subscriptionBytes } from '../../changes/subscriptio
 import { Err } from '../../protocol/constants.ts';
 import { FEW_WATCHES_BYTES, watchBytes } from '../../replica/watches/table.ts';
 import type { Caller } from '../caller.ts';
-import type { ServerLimits } from '../services.ts';
 
 const REJECTED =
-  'watch rejected: too many watches; set fewer, or raise the heap with --max-old-space-size and the memory to twice that';
+  'watch rejected: too many watches; set fewer, add memory (up to 24 GiB), or add servers';
 const NOT_RESTORED =
-  'connection closed: no memory to restore its watches; set fewer, or raise the heap with --max-old-space-size and the memory to twice that';
+  'connection closed: no memory to restore its watches; set fewer, add memory (up to 24 GiB), or add servers';
 const EVICTED =
-  "connection closed: its watches take the memory that another client's need; set fewer, or raise the heap with --max-old-space-size and the memory to twice that";
+  "connection closed: its watches take the memory that another client's need; set fewer, add memory (up to 24 GiB), or add servers";
 const STREAM_REJECTED =
   'subscription refused: too many change streams; close some, or subscribe once to a common parent';
 
@@ -73,11 +72,6 @@ export function admitRestoredWatches(caller: Caller, asked: number, pathBytes: n
   return false;
 }
 
-/** Change streams have a quarter as much memory as watches. */
-export function changeStreamBytesMax({ memory }: ServerLimits): number {
-  return memory.watchBytes / 4;
-}
-
 /** True if a new change stream, whose path has `pathBytes` bytes, must be refused. */
 export function exceedsStreamLimit(
   caller: Caller,
@@ -88,7 +82,7 @@ export function exceedsStreamLimit(
   const bytes = subscriptionBytes(pathBytes);
   const count = streams.countOf(caller);
   const use = {
-    limit: changeStreamBytesMax(limits),
+    limit: limits.memory.changeStreamBytes,
     used: streams.heapBytes + bytes,
     held: streams.bytesOf(caller) + bytes,
     little: FEW_STREAMS_BYTES,

@@ -3,6 +3,7 @@ import { Reader } from '../../base/reader.ts';
 import type { InstantPeer } from '../../io/memory/instant-network.ts';
 import { decodeRecord } from '../../protocol/codec.ts';
 import { Op } from '../../protocol/constants.ts';
+import { sessionPassword } from '../../protocol/session-password.ts';
 import {
   type ConnectOptions,
   connectRequest,
@@ -16,8 +17,8 @@ import { TestServer } from '../test-server.test-helper.ts';
 const TIMEOUT_MS = 10_000;
 
 /** A client that allows read-only mode, on a server that is about to lose its leader. */
-function connected() {
-  const server = new TestServer();
+function connected(zooKeeperSessionPasswords = false) {
+  const server = new TestServer({ zooKeeperSessionPasswords });
   const connect = (options: ConnectOptions): InstantPeer => {
     const peer = server.network.dial();
     server.exchange(peer, connectRequest({ timeoutMs: TIMEOUT_MS, readOnly: true, ...options }));
@@ -35,6 +36,7 @@ function connected() {
   };
   return {
     server,
+    derived: sessionPassword(session.high, session.low),
     read: () => server.exchange(first, request(1, Op.exists, pathBody('/', false))),
     write: () => server.exchange(first, request(1, Op.create, createBody('/a', ''))),
     resume: (options: ConnectOptions = {}) => responseOf(connect({ ...session, ...options })),
@@ -104,4 +106,13 @@ it('does not answer a session that left before the leader was lost', () => {
   server.clock.advance(100);
   loseLeader();
   expect(resume()).toBeUndefined();
+});
+
+it.each([true, false])('answers a derived password only if the session has it (%s)', (hasIt) => {
+  const { read, loseLeader, resume, derived } = connected(hasIt);
+  read();
+  loseLeader();
+  for (const bytes of [0, 16, 32])
+    expect(resume({ password: new Uint8Array(bytes) })).toBeUndefined();
+  expect(resume({ password: derived })?.timeOut).toBe(hasIt ? 0 : undefined);
 });

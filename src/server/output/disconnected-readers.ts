@@ -1,5 +1,5 @@
 import type { Isolation } from '../../liveness/leaderless.ts';
-import { isSamePasswordHash } from '../../state/session-commands.ts';
+import { isPasswordOf, type OfferedPassword } from '../../replica/sessions/passwords.ts';
 import type { Session } from '../../state/sessions.ts';
 import type { State } from '../../state/state.ts';
 
@@ -7,7 +7,7 @@ import type { State } from '../../state/state.ts';
 type Attachment = Pick<Session, 'high' | 'low' | 'generation' | 'sequence'>;
 
 /** A client's request to resume its session. */
-export interface ResumeRequest extends Pick<Session, 'high' | 'low' | 'passwordHash'> {
+export interface ResumeRequest extends Pick<Session, 'high' | 'low'>, OfferedPassword {
   readonly lastZxidSeen: number;
 }
 
@@ -34,7 +34,7 @@ export class DisconnectedReaders {
   }
 
   mayReportExpiry(request: ResumeRequest, isolation: Isolation | null): boolean {
-    const { high, low, passwordHash, lastZxidSeen } = request;
+    const { high, low, lastZxidSeen } = request;
     const session = this.state.sessions.get(high, low);
     if (isolation === null || session?.generation !== 1) return false;
     const closedAtMs = this.closedAtMs.get(session);
@@ -43,6 +43,6 @@ export class DisconnectedReaders {
     // It needs no answer, because it asks for a read-only session next.
     if (lastZxidSeen === 0 || lastZxidSeen > this.state.zxid) return false;
     if (isolation.leaderlessMs < session.timeoutMs) return false;
-    return isSamePasswordHash(session.passwordHash, passwordHash);
+    return isPasswordOf(request, session);
   }
 }

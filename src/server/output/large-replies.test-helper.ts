@@ -1,5 +1,6 @@
 import { Reader } from '../../base/reader.ts';
 import { Op } from '../../protocol/constants.ts';
+import type { Row } from '../../state/tree/layout.ts';
 import { createBody, type Frame, pathBody, request, setBody } from '../server.test-helper.ts';
 import { TestServer } from '../test-server.test-helper.ts';
 
@@ -7,10 +8,18 @@ export const create = (path: string, data = ''): Uint8Array =>
   request(1, Op.create, createBody(path, data));
 export const set = (path: string, data = ''): Uint8Array =>
   request(2, Op.setData, setBody(path, data));
+export const remove = (path: string): Uint8Array =>
+  request(5, Op.delete, (writer) => {
+    writer.ustring(path);
+    writer.i32(-1);
+  });
 export const get = (path: string, watch = false): Uint8Array =>
   request(3, Op.getData, pathBody(path, watch));
 export const list = (path: string): Uint8Array =>
   request(4, Op.getChildren2, pathBody(path, false));
+
+export const rowOf = ({ state }: TestServer, path: string): Row =>
+  state.find(Buffer.from(path), 0, path.length);
 
 export function times<T>(count: number, make: (index: number) => T): T[] {
   return Array.from({ length: count }, (_, index) => make(index));

@@ -19,6 +19,8 @@ export class OutputPool {
   retainedBytes = 0;
   /** A client with more unread output is disconnected. */
   readonly clientBytesMax: number;
+  /** Above this many `unreadBytes`, a read that a write follows gets no large reply. */
+  readonly passedReadBytesMax: number;
   private readonly small: Writer[] = [];
   private readonly grown: Writer[] = [];
   private grownBytes = 0;
@@ -26,6 +28,7 @@ export class OutputPool {
 
   constructor(unreadBytesMax: number = 2 * CLIENT_OUTPUT_BYTES_MIN) {
     this.unreadBytesMax = unreadBytesMax;
+    this.passedReadBytesMax = 2 * unreadBytesMax;
     const share = Math.max(unreadBytesMax / 2, CLIENT_OUTPUT_BYTES_MIN);
     this.clientBytesMax = Math.min(share, CLIENT_OUTPUT_BYTES_MAX);
   }

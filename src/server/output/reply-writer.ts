@@ -16,16 +16,16 @@ import type { Services } from '../services.ts';
 import type { OutputQueue } from './output.ts';
 import type { Sender } from './send-queue.ts';
 
-/** Bytes of length, xid, zxid and err ahead of a reply's body. */
 const GUARD_REFUSED =
   'guard refused: too many guards; run fewer commands at a time, or release the abandoned guards that "quoll status" lists';
+/** Bytes of length, xid, zxid and err ahead of a reply's body. */
 const REPLY_HEADER_BYTES = 20;
 const SLOW =
   'connection closed: output buffer limit exceeded because the client is not reading its replies; fix the client if it stalls, or else add memory and raise quoll.maxUnreadBytes if it is set';
+const WRITE_FOLLOWS =
+  'connection closed: output buffer limit exceeded by replies to reads that a write follows; their values may have grown while they waited, so send the write after the replies, or add memory and raise quoll.maxUnreadBytes if it is set';
 /** A frame's length excludes the length field. */
 const LENGTH_BYTES = 4;
-/** Fewer children are encoded faster than a cache entry is allocated. */
-const CACHED_CHILDREN_MIN = 32;
 /** A shorter list is copied faster than it is passed to `writev`. */
 const SHARED_BYTES_MIN = 16_384;
 /** What change streams may buffer for a connection when the server has much unread output. */
@@ -39,6 +39,7 @@ export interface ReplyOwner extends Sender {
   readonly remoteAddress: string;
   readonly nowMs: number;
   readonly watched: { readonly isBehind: boolean };
+  readonly pending: { readonly hasWrite: boolean };
   /** Null without a tenant policy. */
   readonly meter: {
     chargeReply(kind: 'reads' | 'writes', bytes: number, sharedBytes: number): void;
@@ -119,22 +120,24 @@ export class ReplyWriter implements BodyWriter {
     const { tree } = this.owner.context.state;
     const value = tree.sharedData(row);
     if (value === null) tree.writeData(row, out);
-    else this.share(value.bytes, value);
+    else this.share(value);
   }
 
   writeChildren(row: Row, out: Writer): void {
     const { state, childLists } = this.owner.context;
-    if (state.tree.childCount(row) < CACHED_CHILDREN_MIN) {
+    const before = childLists.encodedBytes;
+    const names = childLists.namesOf(row);
+    if (names === null) {
       state.tree.writeChildren(row, out);
       return;
     }
-    let bytes = childLists.find(row);
-    if (bytes === null) {
-      bytes = childLists.encode(row);
-      this.encodedBytes += bytes.length;
+    this.encodedBytes += childLists.encodedBytes - before;
+    out.i32(state.tree.childCount(row));
+    if (names.bytes.length < SHARED_BYTES_MIN) out.raw(names.bytes);
+    else {
+      names.readers++;
+      this.share(names);
     }
-    if (bytes.length < SHARED_BYTES_MIN) out.raw(bytes);
-    else this.share(bytes);
   }
 
   /** The current reply waits for the bulk budget, however short it is. */
@@ -269,9 +272,9 @@ export class ReplyWriter implements BodyWriter {
   }
 
   /** A shared body cannot be taken back, so its reply must succeed. */
-  private share(bytes: Uint8Array, value?: SharedValue): void {
-    this.output.share(bytes, value);
-    this.sharedBytes += bytes.length;
+  private share(value: SharedValue): void {
+    this.output.share(value.bytes, value);
+    this.sharedBytes += value.bytes.length;
   }
 
   private closeReply(
@@ -350,22 +353,28 @@ export class ReplyWriter implements BodyWriter {
     writer.at = end;
     this.traffic.packetsSent++;
     this.owner.context.traffic.packetsSent++;
-    if (this.output.isTooMuch) this.dropSlowClient();
+    if (this.output.isTooMuch) this.dropClient(!isEvent && this.owner.pending.hasWrite);
   }
 
-  /** Reads that a write follows cannot be paused, so only disconnecting bounds their replies. */
+  /**
+   * Call it after a read that a write follows. Such reads cannot pause, so only disconnecting
+   * bounds their replies. The latest reply does not count, so that one of any allowed size is sent.
+   */
   checkDeferredOutput(): void {
     const { pool } = this.owner.context;
     if (this.output.bytes <= OUTPUT_HIGH_WATER_BYTES) return;
-    this.output.recount();
-    if (pool.unreadBytes > 2 * pool.unreadBytesMax) this.dropSlowClient();
+    this.output.countMemory();
+    if (pool.unreadBytes - this.lastBytes > pool.passedReadBytesMax) this.dropClient(true);
   }
 
-  private dropSlowClient(): void {
-    this.owner.context.counters.slowConsumersDropped++;
-    this.owner.context.rejectionLog.log(SLOW, this.owner.remoteAddress, {
+  private dropClient(isWriteFollowing: boolean): void {
+    const { context, remoteAddress } = this.owner;
+    context.counters.slowConsumersDropped++;
+    context.rejectionLog.log(isWriteFollowing ? WRITE_FOLLOWS : SLOW, remoteAddress, {
       unreadBytes: this.output.bytes,
     });
-    this.owner.close('the client did not read its replies');
+    this.owner.close(
+      isWriteFollowing ? 'its replies were too large' : 'the client did not read its replies',
+    );
   }
 }

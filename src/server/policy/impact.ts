@@ -1,4 +1,3 @@
-import { equalBytes } from '../../base/bytes.ts';
 import { each, type Work } from '../../io/slices.ts';
 import { Perm } from '../../protocol/constants.ts';
 import {
@@ -7,7 +6,7 @@ import {
   PATH_LIMITS,
   type PolicyImpact,
 } from '../../protocol/policy.ts';
-import { sessionPassword } from '../../protocol/session-password.ts';
+import { hasDerivedPassword } from '../../replica/sessions/passwords.ts';
 import { ephemeralsOf } from '../../state/ephemerals.ts';
 import { ANY_SASL_USER } from '../../state/identities.ts';
 import { type LostPermissions, LostPermissionsCache } from '../../state/policy/lost-permissions.ts';
@@ -115,11 +114,10 @@ function exceededLimits(policy: Policy, { state, connections }: ServerView): Exc
   return all.filter(({ used, max }) => used > max);
 }
 
-export function* countImported({ state, secrets }: ServerView): Work<number> {
+export function* countGuessable({ state, secrets }: ServerView): Work<number> {
   let count = 0;
-  yield* each(state.sessions.values(), PASSWORD_COST, ({ high, low, passwordHash }) => {
-    const guess = secrets.sha256(sessionPassword(high, low));
-    if (equalBytes(guess, 0, passwordHash, 0, guess.length)) count++;
+  yield* each(state.sessions.values(), PASSWORD_COST, (session) => {
+    if (hasDerivedPassword(secrets, session)) count++;
   });
   return count;
 }

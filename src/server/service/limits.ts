@@ -84,7 +84,7 @@ export const LIMITS: Readonly<Record<LimitName, LimitRow>> = {
     ...DIVIDED,
     subject: 'memory for watches',
     effect: 'connections with many watches get no more',
-    advice: `Restart the client that leaks watches, or ${RAISE_HEAP}. ${FIND_CLIENT}`,
+    advice: `Restart the client that leaks watches, add memory (up to 24 GiB), or spread the clients over more servers. ${FIND_CLIENT}`,
   },
   'change-streams': {
     ...DIVIDED,

@@ -126,6 +126,7 @@ export type ReasonCode =
   | 'ignored-security-key'
   | 'temporary-volume'
   | 'membership-mismatch'
+  | 'removed-voter'
   | 'low-disk'
   | 'low-snapshot-space'
   | 'snapshot-failed'
@@ -471,6 +472,14 @@ export const REASONS: Readonly<Record<ReasonCode, ReasonRow>> = {
     message: 'its server lines differ from the membership',
     advice:
       "Give all servers the same server lines and finish the rolling restart. The leader's log has the reason.",
+  },
+  // A note, because every planned removal passes through this state.
+  'removed-voter': {
+    ...NOTE,
+    isLogged: true,
+    message: 'it has been removed from the ensemble, and serves clients without being a voter',
+    advice:
+      'Its own file may still call it a participant. If it should vote, add it with "reconfig -add", or without reconfigEnabled to the server lines of all servers. Otherwise stop it.',
   },
 
   // The disk.

@@ -4,6 +4,7 @@ import { ARCHIVE_BUGS } from './archive.ts';
 import { BACK_TO_NORMAL_BUGS } from './back-to-normal.ts';
 import type { PlantedBug } from './bug.ts';
 import { CHANGE_BUGS } from './changes.ts';
+import { CHILD_LIST_BUGS } from './child-lists.ts';
 import { CONSENSUS_BUGS } from './consensus.ts';
 import { MEMBERSHIP_BUGS } from './membership.ts';
 import { REPLICA_BUGS } from './replica.ts';
@@ -27,6 +28,7 @@ export const PLANTED_BUGS: readonly PlantedBug[] = [
   ...STATE_BUGS,
   ...TENANT_BUGS,
   ...WAIT_BUGS,
+  ...CHILD_LIST_BUGS,
   ...MEMBERSHIP_BUGS,
   ...ACCIDENT_BUGS,
   ...CHANGE_BUGS,

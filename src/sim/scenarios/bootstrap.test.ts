@@ -1,4 +1,4 @@
-import { expect, it } from 'vitest';
+import { describe, expect, it } from 'vitest';
 import { Err } from '../../protocol/constants.ts';
 import { LEVEL_SUPPORTED } from '../../state/ensemble.ts';
 import { serverLine } from '../config.ts';
@@ -140,4 +140,75 @@ it('a server with a wrong myid creates no ensemble with peers that list another 
   expect(await scene.electedMeanwhile()).toEqual([]);
   scene.start(1, linesOf('s1'));
   await scene.follow(1, 2, 3);
+});
+
+const reasonsOf = (scene: MachinePool, id: number) =>
+  scene.machine(id).status?.service().reasons ?? [];
+
+describe('the first pod, which has a quorum of weight,', () => {
+  const lines = [...file(1, 2, 3), 'group.1=1:2:3', 'weight.1=10', 'weight.2=1', 'weight.3=1'];
+
+  /** Waits for the advice, and checks that the log has it too. */
+  async function adviceOn(scene: MachinePool): Promise<string> {
+    scene.start(1, lines);
+    await scene.world.run(20_000_000);
+    expect(scene.isServing(1)).toBe(false);
+    const [{ advice }] = reasonsOf(scene, 1);
+    expect(scene.said.join()).toContain(advice);
+    return advice;
+  }
+
+  it('serves once the pods start in parallel', async () => {
+    const scene = newScene();
+    expect(await adviceOn(scene)).toContain('podManagementPolicy: Parallel');
+    for (const id of [1, 2, 3]) scene.start(id, lines);
+    await scene.until(() => [1, 2, 3].every((id) => scene.isServing(id)));
+  });
+
+  it('serves with the advised key, and is safe again without it', async () => {
+    const scene = newScene();
+    const [key = ''] = /quoll\.bootstrap=\w+/.exec(await adviceOn(scene)) ?? [];
+    for (const settings of [[key, ...lines], lines]) {
+      for (const id of [1, 2, 3]) {
+        scene.start(id, settings);
+        await scene.until(() => scene.isServing(id));
+      }
+      await scene.follow(1, 2, 3);
+      await scene.electedMeanwhile();
+      expect([1, 2, 3].map((id) => scene.ensemble(id)?.isObserver())).toEqual([
+        false,
+        false,
+        false,
+      ]);
+      expect([1, 2, 3].flatMap((id) => reasonsOf(scene, id))).toEqual([]);
+    }
+    for (const id of [1, 2, 3]) scene.kill(id);
+    scene.wipe(1);
+    expect(await adviceOn(scene)).toContain('a second, empty ensemble if an absent voter has data');
+  });
+});
+
+it('only a removed voter says that it is none, until it is added again', async () => {
+  const scene = newScene();
+  const observer = (id: number) => `server.${id}=${serverLine(id, 'observer')}`;
+  const lines = [...file(1, 2, 3), observer(4)];
+  const removed = async () => {
+    await scene.electedMeanwhile();
+    await scene.until(() => ids.every((id) => scene.isServing(id)));
+    return ids.filter((id) => reasonsOf(scene, id).some(({ code }) => code === 'removed-voter'));
+  };
+  const ids = [1, 2, 3, 4, 5, 6];
+  for (const id of [1, 2, 3, 4]) scene.start(id, lines);
+  await scene.follow(1, 2, 3, 4);
+  // Neither is a member yet.
+  scene.start(5, [...lines, line(5)]);
+  scene.start(6, [...lines, observer(6)]);
+  expect(await removed()).toEqual([]);
+  expect(await scene.reconfig(1, observer(2), '3')).toBe(Err.ok);
+  expect(await removed()).toEqual([3]);
+  for (const id of [2, 3]) scene.start(id, lines);
+  scene.start(5, [...lines, line(5)]);
+  expect(await removed()).toEqual([3]);
+  expect(await scene.reconfig(1, line(3), null)).toBe(Err.ok);
+  expect(await removed()).toEqual([]);
 });

@@ -15,8 +15,8 @@ export class CatchUpTestbed extends Testbed {
   writesPerSecond = 0;
   private writer: Client | null = null;
 
-  constructor(lines: readonly string[], options: Partial<SimClusterOptions> = {}) {
-    super(PLATFORM, { patienceSeconds: 300 });
+  constructor(lines: readonly string[], options: Partial<SimClusterOptions> = {}, seed = 1) {
+    super(PLATFORM, { seed, patienceSeconds: 300 });
     this.cluster = new SimCluster(this, {
       lines: ['tickTime=2000', 'snapSizeLimitInKb=256', 'quoll.historyBytes=4096', ...lines],
       setup: { messageSizes: { retainBytes: 100_000, chunkBytes: 65_536 } },
@@ -52,13 +52,13 @@ export class CatchUpTestbed extends Testbed {
     return realClient(machine, `${name}:2181`, { sessionTimeoutMs: 40_000 });
   }
 
-  async write(count: number, bytes = VALUE_BYTES): Promise<void> {
-    for (let i = 0; i < count; i++) await this.settle(this.writeOnce(bytes));
+  async write(count: number): Promise<void> {
+    for (let i = 0; i < count; i++) await this.settle(this.writeOnce());
   }
 
   /** Limits what reaches the server from each voter. */
-  narrow({ name }: SimServer, bytesPerSecond: number, senders = this.cluster.servers): void {
-    for (const sender of senders) {
+  narrow({ name }: SimServer, bytesPerSecond: number): void {
+    for (const sender of this.cluster.servers) {
       const uplink = { bytesPerMs: bytesPerSecond / 1_000, segmentBytes: 4_096, busyUntilUs: 0 };
       this.network.links.change([sender.name], [name], { uplink });
     }
@@ -92,9 +92,9 @@ export class CatchUpTestbed extends Testbed {
     return this.storageOf(server).log.segments.reduce((sum, { bytes }) => sum + bytes, 0);
   }
 
-  private writeOnce(bytes = VALUE_BYTES): Promise<unknown> {
+  private writeOnce(): Promise<unknown> {
     assert(this.writer !== null, 'the ensemble has not begun');
-    return this.writer.setData('/0', new Uint8Array(bytes));
+    return this.writer.setData('/0', new Uint8Array(VALUE_BYTES));
   }
 
   private writeInBackground(): void {

@@ -1,4 +1,5 @@
 import { expect, it } from 'vitest';
+import type { SimProcess } from '../../io/memory/process.ts';
 import { Err } from '../../protocol/constants.ts';
 import { serverLine, simulatedConfig } from '../config.ts';
 import { stall } from '../disk-timing.ts';
@@ -254,4 +255,62 @@ it('a slow disk is named with its latency, until it is fast again', async () => 
   await grow(bench, server, 3);
   await bench.wait(15);
   expect(reasonsOf(server)).toEqual([]);
+});
+
+it.each([
+  [1, false],
+  [9_500, true],
+])('with too little CPU time, a disk of slowness %i is named: %s', async (slowness, isNamed) => {
+  const bench = await DiskBench.formed(1, ['fsync.warningthresholdms=100']);
+  const server = bench.leader;
+  const client = bench.connect(server);
+  await bench.answer(client.exists('/'));
+  await bench.wait(20);
+  server.speed.slowness = slowness;
+  (server.process as SimProcess).eventCostUs = 120_000;
+  for (let i = 0; i < 10; i++)
+    expect(await bench.answer(client.create(`/${i}`, VALUE), 30)).toBe(Err.ok);
+  expect(reasonsOf(server).includes('slow-disk')).toBe(isNamed);
+  const { appendMs, slowAppends } = server.status?.clients?.context.replica.stats ?? {};
+  expect((appendMs?.max ?? 0) > 100).toBe(isNamed);
+  expect(slowAppends !== 0).toBe(isNamed);
+});
+
+it('with too little CPU time, the wait for new segments is no slow fsync', async () => {
+  const bench = await DiskBench.formed(1, ['fsync.warningthresholdms=400']);
+  const server = bench.leader;
+  const client = bench.connect(server);
+  await bench.answer(client.exists('/'));
+  (server.process as SimProcess).eventCostUs = 60_000;
+  for (let i = 0; i < 4; i++)
+    expect(await bench.answer(client.create(`/${i}`, VALUE.repeat(900)), 60)).toBe(Err.ok);
+  expect(server.status?.clients?.context.replica.stats.slowAppends).toBe(0);
+});
+
+it('a pause of the process during a write is no stall of the disk', async () => {
+  const bench = await DiskBench.formed(1);
+  const server = bench.leader;
+  stall(server.speed);
+  expect(await bench.answer(bench.connect(server).exists('/'), 0.2)).toBeNull();
+  server.pause();
+  await bench.wait(3);
+  server.resume();
+  await bench.wait(0.1);
+  expect(reasonsOf(server)).not.toContain('disk-stalled');
+  await bench.wait(1);
+  expect(reasonsOf(server)).toContain('disk-stalled');
+});
+
+it.each(['qlog', 'superblock'])('a start without space to rewrite a %s waits', async (name) => {
+  const bench = await DiskBench.formed(1);
+  const server = bench.leader;
+  expect(await bench.answer(bench.connect(server).create('/kept', VALUE))).toBe(Err.ok);
+  server.kill();
+  server.disk.fault = (kind, path) => (kind === 'write' && path.includes(name) ? 'ENOSPC' : null);
+  server.start();
+  await bench.wait(10);
+  expect([server.process?.isAlive, server.isServing]).toEqual([true, false]);
+  server.disk.fault = () => null;
+  await bench.until(() => server.isServing, 3);
+  expect(await bench.answer(bench.connect(server).exists('/kept'))).toBe(Err.ok);
 });

@@ -6,6 +6,7 @@ import type { SimServer } from '../server.ts';
 import { DiskBench, reasonsOf } from './disks.test-helper.ts';
 
 const LOST = 'data-directory-lost';
+const NOT_SAVED = 'the data in memory was not saved';
 const SNAPSHOTS = '/data/quoll/snapshots';
 /** A few of these fill a segment. */
 const VALUE = 'x'.repeat(2_000);
@@ -257,6 +258,39 @@ it('a shutdown with held writes saves the last snapshot', async () => {
   server.shutDown();
   await bench.until(() => server.process === null, 30);
   expectAllIn(server, server.disk.paths()[0]);
+  expect(bench.said.join()).not.toContain(NOT_SAVED);
+});
+
+describe.each([1, 3])('a shutdown of one of %i servers without its directory', (size) => {
+  type Running = Awaited<ReturnType<typeof running>>;
+  const save = async ({ bench, server }: Running) => {
+    void server.disk.makeDirectory(SNAPSHOTS);
+    await bench.until(() => savedBy(server).file !== '', 20);
+  };
+  const saveAndLose = async (scene: Running) => {
+    await save(scene);
+    scene.server.disk.loseDirectory('/data');
+  };
+  const failToSave = ({ server: { disk } }: Running) => {
+    disk.fault = (operation, path) => (operation === 'write' && /qsnap/.test(path) ? 'EIO' : null);
+    void disk.makeDirectory(SNAPSHOTS);
+  };
+
+  it.each<[string, number, (scene: Running, moveBack: () => void) => unknown]>([
+    ['right after the loss', 1, () => {}],
+    ['with held writes', 1, ({ write }) => write(1_000)],
+    ['whose last snapshot was deleted', 1, saveAndLose],
+    ['whose last snapshot fails', 1, failToSave],
+    ['that has saved its data', 0, save],
+    ['whose directory has just returned', 0, ({ bench }, moveBack) => bench.wait(6).then(moveBack)],
+  ])('%s logs %i errors about unsaved data', async (_, count, prepare) => {
+    const scene = await running(size);
+    const { bench, server } = scene;
+    await prepare(scene, server.disk.loseDirectory('/data'));
+    server.shutDown();
+    await bench.until(() => server.process === null, 60);
+    expect(bench.said.filter((line) => line.includes(NOT_SAVED))).toHaveLength(count);
+  });
 });
 
 it.each([/qlog\.tmp$/, /qsnap\.tmp$/])(

@@ -27,6 +27,21 @@ async function expectTakenOver(migration: Migration) {
   expect(await migration.children('/app')).toEqual(expected);
 }
 
+it.each([
+  ['tickTime=2000', 3],
+  ['admin.enableServer=true', 0],
+])('with %s, %i servers warn that port 8080 closes, at the take-over only', async (line, count) => {
+  const migration = await new Migration({ lines: ['quoll.takeOver=true', line] }).install(
+    files,
+    files,
+    files,
+  );
+  await expectTakenOver(migration);
+  for (const server of migration.servers) server.kill();
+  await expectTakenOver(migration);
+  expect(migration.count('port 8080')).toBe(count);
+});
+
 describe('a take-over without ZooKeeper data', () => {
   it.each(['quoll.bootstrap=majority', 'quoll.firstInstall=true'])(
     'serves nothing, and names the data one level down, with %s',

@@ -10,7 +10,7 @@ import { ProcessClock } from '../../io/memory/process-clock.ts';
 import { finish } from '../../io/slices.ts';
 import { Err, Op } from '../../protocol/constants.ts';
 import { encodePolicy, type PolicyDocument } from '../../protocol/policy.ts';
-import { countImported } from '../../server/policy/impact.ts';
+import { countGuessable } from '../../server/policy/impact.ts';
 import { ArchiveTestbed, Ensemble } from '../archive/archive-testbed.test-helper.ts';
 import { CLIENT_PORT, SUPER_AUTH } from '../config.ts';
 import { Generations } from './lineage.test-helper.ts';
@@ -70,6 +70,6 @@ describe('a tenant policy', () => {
     await migration.children('/');
     const context = migration.statuses.get(1)?.clients?.context;
     expect([...(context?.state.sessions.values() ?? [])]).toHaveLength(3);
-    expect(context && finish(countImported(context))).toBe(2);
+    expect(context && finish(countGuessable(context))).toBe(2);
   });
 });

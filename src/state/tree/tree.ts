@@ -336,7 +336,10 @@ export class Tree extends ZnodeReader implements TreeParts {
     rows.give(row);
   }
 
-  /** Lists the znode among its siblings as if it had been created last. */
+  /**
+   * Lists the znode among its siblings as if it had been created last. Not for a tree that is
+   * served, because cached child lists rely on the order.
+   */
   moveToFront(row: Row): void {
     const parent = this.parent(row);
     this.rows.save(row);

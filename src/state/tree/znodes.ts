@@ -62,6 +62,11 @@ export abstract class ZnodeReader {
     return this.rows.end;
   }
 
+  /** True if the row holds a znode. It may be any number. */
+  isLive(row: Row): boolean {
+    return this.rows.isLive(row);
+  }
+
   parent(row: Row): Row {
     return this.rows.parent(row);
   }

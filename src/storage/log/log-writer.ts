@@ -403,6 +403,11 @@ export class LogWriter {
     }
   }
 
+  /** An append is in flight, and waits for neither a segment nor disk space. */
+  get isWriting(): boolean {
+    return this.done !== null && this.goOn === null;
+  }
+
   get isIdle(): boolean {
     return this.done === null && !this.isChanging;
   }

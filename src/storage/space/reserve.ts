@@ -1,13 +1,15 @@
+import { Prng } from '../../base/prng.ts';
 import { type Disk, type DiskFile, isDiskError } from '../../io/disk.ts';
-import { createAtomically, listIfThere, writeAll, writeZeros } from '../files.ts';
+import { createAtomically, listIfThere, writeAll } from '../files.ts';
 import type { SpaceReclaimer } from './reclaimer.ts';
 
 const NAME = 'reserve';
+/** Twice the unit in which btrfs and ZFS compress. */
+const BLOCK_BYTES = 262_144;
 
 /**
- * A file of zeros that is deleted when the disk is full. Freeing space by trimming the log needs a
- * snapshot, which itself needs space. Each directory has a reserve, because the log may be on its
- * own volume.
+ * A file that is deleted when the disk is full. Freeing space by trimming the log needs a snapshot,
+ * which itself needs space. Each directory has a reserve, because the log may be on its own volume.
  */
 export class DiskSpaceReserve {
   private readonly disk: Disk;
@@ -85,8 +87,14 @@ export class DiskSpaceReserve {
     return this.reclaimer === null ? work() : this.reclaimer.retry(work);
   }
 
+  /** The content is random, because zeros take almost no space on a compressed volume. */
   private create(directory: string): Promise<void> {
-    return createAtomically(this.disk, directory, NAME, (file) => writeZeros(file, 0, this.bytes));
+    const prng = new Prng(0);
+    const block = new Uint8Array(new Uint32Array(BLOCK_BYTES / 4).map(() => prng.u32()).buffer);
+    return createAtomically(this.disk, directory, NAME, async (file) => {
+      for (let at = 0; at < this.bytes; at += BLOCK_BYTES)
+        await writeAll(file, [block.subarray(0, this.bytes - at)], at);
+    });
   }
 
   private inTurn(work: () => Promise<void>): Promise<void> {

@@ -1,6 +1,7 @@
 // Writers that keep books: what was acknowledged, what was refused, what was never answered. After
 // a crash the server's tree must agree with the books.
 
+import { randomBytes } from 'node:crypto';
 import { within } from '../../lib/waiting.mjs';
 import { Connection, Flag } from '../../lib/wire.mjs';
 import { patienceMs } from './place.mjs';
@@ -122,7 +123,9 @@ class Writer {
   #send(number, book, isChild) {
     book.set(number, 'pending');
     this.#pendingCount += 1;
-    const data = `n${number}.`.padEnd(this.dataBytes, 'data ');
+    // Random, so that the values also fill a compressed volume.
+    const filler = randomBytes(this.dataBytes).toString('base64');
+    const data = `n${number}.`.padEnd(this.dataBytes, filler);
     const write = isChild
       ? { kind: 'create', path: `${this.path}/c${number}`, data: 'd', flags: Flag.persistent }
       : { kind: 'set', path: this.path, data, version: -1 };

@@ -9,11 +9,13 @@ import { waitFor } from '../../lib/waiting.mjs';
 export const patienceMs = 120_000;
 
 export class Place {
+  /** Holds the directories of all places. */
+  static parent = join(projectRoot, '.tmp/disk-test');
   server = null;
   #binary;
 
   static async create(name, binary, settings = {}) {
-    const directory = join(projectRoot, '.tmp/disk-test', `${process.pid}-${name}`);
+    const directory = join(Place.parent, `${process.pid}-${name}`);
     rmSync(directory, { recursive: true, force: true });
     mkdirSync(directory, { recursive: true });
     // The shim recognizes files by their real paths.

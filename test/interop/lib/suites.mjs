@@ -3,6 +3,7 @@ import { execFile } from 'node:child_process';
 import { existsSync, mkdirSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
+import { quollBinary } from '../../lib/commands.mjs';
 import {
   dubboJars,
   fetchDubbo,
@@ -146,8 +147,15 @@ async function installNodeClient() {
 export const suites = [
   {
     name: 'kazoo',
-    needs: kazooNeeds,
-    command: (_, server) => ['/usr/bin/python3', '-u', join(here, 'kazoo/main.py'), server],
+    needs: [...kazooNeeds, clientNeed],
+    command: (_, server) => [
+      '/usr/bin/python3',
+      '-u',
+      join(here, 'kazoo/main.py'),
+      server,
+      process.execPath,
+      quollBinary,
+    ],
   },
   {
     name: 'java',

@@ -20,7 +20,7 @@ import { combine } from './records.mjs';
 export const PYTHON = '/usr/bin/python3';
 /** A latch, a lock, a writer and a reader. */
 const CLIENTS_PER_GROUP = 4;
-/** More than the 64 values of unknown size that a write may pass on a lagging server. */
+/** Versions 0.8.0 and 0.9.0 delay a write that follows reads of 64 or more values. */
 const MIXED_ZNODES = Array.from({ length: 70 }, (_, i) => `/m${i}`);
 
 const SOURCES = join(import.meta.dirname, '../clients');

@@ -1,14 +1,20 @@
+import { spawn } from 'node:child_process';
 import { readFileSync, realpathSync } from 'node:fs';
+import { readdir, readlink } from 'node:fs/promises';
 import { basename, dirname, join, resolve } from 'node:path';
-import type { ContainerMounts, Mount } from '../../mounts.ts';
+import type { ContainerMounts, Link, Mount } from '../../mounts.ts';
 
 /** The random name of an anonymous volume: first in Docker and Podman, then in containerd. */
 const ANONYMOUS_VOLUME = /\/[0-9a-f]{64}\/_data$|\/volumes\/[0-9a-f]{64}$/;
 const ROOT: Mount = { point: '/', isTemporary: true };
+/** A dead mount delays the start by this much. */
+const PEEK_TIMEOUT_MS = 3_000;
 
 /** Undefined outside Quoll's image, where the root file system may be persistent. */
-export function containerMounts(): ContainerMounts | undefined {
-  if (!process.env.QUOLL_IMAGE) return undefined;
+export function containerMounts(
+  variables: NodeJS.ProcessEnv = process.env,
+): ContainerMounts | undefined {
+  if (!variables.QUOLL_IMAGE) return undefined;
   try {
     return parseMounts(readFileSync('/proc/self/mountinfo', 'utf8'), followLinks);
   } catch {
@@ -36,11 +42,11 @@ export function parseMounts(text: string, realPathOf: (path: string) => string):
     const real = `${realPathOf(path)}/`;
     return all.findLast(({ point }) => real.startsWith(`${point}/`)) ?? ROOT;
   };
-  return { all, holding };
+  return { all, holding, realPathOf, linksIn, peek };
 }
 
 /** Resolves the links in the part of the path that exists. */
-function followLinks(path: string): string {
+export function followLinks(path: string): string {
   const absolute = resolve(path);
   try {
     return realpathSync(absolute);
@@ -48,4 +54,43 @@ function followLinks(path: string): string {
     const parent = dirname(absolute);
     return parent === absolute ? absolute : join(followLinks(parent), basename(absolute));
   }
+}
+
+async function linksIn(directory: string): Promise<Link[]> {
+  try {
+    const entries = await readdir(directory, { withFileTypes: true });
+    const links = entries.filter((entry) => entry.isSymbolicLink());
+    return await Promise.all(
+      links.map(async ({ name }) => ({ name, target: await readlink(join(directory, name)) })),
+    );
+  } catch {
+    return [];
+  }
+}
+
+/**
+ * Uses the image's `find`, because a process can be abandoned. A call of our own on a dead mount
+ * would keep one of the threads that write the log, and Node.js waits for those when it exits.
+ */
+function peek(folders: readonly string[]): Promise<string[]> {
+  const options = ['-mindepth', '1', '-maxdepth', '1', '-print0'];
+  const child = spawn('find', ['-H', ...folders, ...options], {
+    stdio: ['ignore', 'pipe', 'ignore'],
+  });
+  let output = '';
+  return new Promise((done) => {
+    const finish = (): void => {
+      clearTimeout(timer);
+      child.kill('SIGKILL');
+      child.stdout?.destroy();
+      child.unref();
+      done(output.split('\0').slice(0, -1));
+    };
+    const timer = setTimeout(finish, PEEK_TIMEOUT_MS);
+    child.on('error', finish).on('close', finish);
+    // There is no pipe if the process has run out of file descriptors.
+    child.stdout?.setEncoding('utf8').on('data', (text: string) => {
+      output += text;
+    });
+  });
 }

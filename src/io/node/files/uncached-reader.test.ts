@@ -72,6 +72,18 @@ test.runIf(hasDirectReads).each([
   expect(file.isCached?.()).toBe(isCached);
 });
 
+test.runIf(hasDirectReads).each([
+  ['readDevice', false],
+  ['readDirect', true],
+] as const)('an ignored O_DIRECT in mode %s is noticed', async (mode, isCached) => {
+  const { file, expectContent } = await opened(mode);
+  const open = (path: string, _flags: number, mode: number, done: () => void): void =>
+    USUAL.open(path, 'r', mode, done);
+  Object.assign(fs, { open });
+  await expectContent();
+  expect(file.isCached?.()).toBe(isCached);
+});
+
 test.for(['EIO', 'ENODATA'] as const)('the cache does not hide %s', async (code, context) => {
   const { file, expectContent } = await opened('readDirect');
   await expectContent();

@@ -17,7 +17,7 @@ type Pages = ArrayBuffer & { resize(bytes: number): void };
 
 /**
  * Reads a file from its device. It prefers O_DIRECT, which leaves the page cache as it is. If the
- * file system refuses that, it evicts the file from the cache and leaves the reading to its caller.
+ * file system refuses or ignores that flag, it evicts the file from the cache first.
  */
 export class UncachedReader {
   /** Neither method works here, so the caller's reads may come from the page cache. */
@@ -26,6 +26,7 @@ export class UncachedReader {
   private readonly evictableFd: number | null;
   private directFd: number | null = null;
   private isRefused = false;
+  private hasTriedEviction = false;
   /** V8 maps a resizable buffer as whole pages, which gives it the alignment for O_DIRECT. */
   private readonly pages: Pages = Reflect.construct(ArrayBuffer, [
     PIECE_BYTES,
@@ -64,8 +65,13 @@ export class UncachedReader {
       if (DEVICE_ERRORS.includes((error as NodeJS.ErrnoException).errno ?? 0)) throw error;
     }
     this.isRefused = true;
-    this.isCached = this.evictableFd === null || !(await evict(this.evictableFd));
+    await this.evictFile();
     return null;
+  }
+
+  private async evictFile(): Promise<void> {
+    this.hasTriedEviction = true;
+    this.isCached = this.evictableFd === null || !(await evict(this.evictableFd));
   }
 
   private async readDirect(fd: number, target: Uint8Array, position: number): Promise<number> {
@@ -75,18 +81,47 @@ export class UncachedReader {
       const skipped = (position + count) % ALIGNMENT_BYTES;
       const wanted = Math.min(PIECE_BYTES, skipped + target.length - count);
       const length = Math.ceil(wanted / ALIGNMENT_BYTES) * ALIGNMENT_BYTES;
-      const got = await new Promise<number>((resolve, reject) => {
-        fs.read(fd, piece, 0, length, position + count - skipped, (error, bytes) =>
-          error ? reject(error) : resolve(bytes),
-        );
-      });
+      // Btrfs answers from the cache if the target's pages have never been written to.
+      piece.fill(0, 0, length);
+      const before = deviceBytesRead();
+      const got = await readAt(fd, piece.subarray(0, length), position + count - skipped);
       if (got <= skipped) break;
+      const isSuspect = !this.hasTriedEviction && deviceBytesRead() - before < got;
+      if (isSuspect && (await mayIgnoreDirect(fd))) {
+        await this.evictFile();
+        continue;
+      }
       const part = piece.subarray(skipped, Math.min(got, wanted));
       target.set(part, count);
       count += part.length;
     }
     return count;
   }
+}
+
+function readAt(fd: number, target: Uint8Array, position: number): Promise<number> {
+  return new Promise((resolve, reject) => {
+    fs.read(fd, target, 0, target.length, position, (error, bytes) =>
+      error ? reject(error) : resolve(bytes),
+    );
+  });
+}
+
+/** Linux counts what a process has read from devices, in units of 512 bytes. */
+function deviceBytesRead(): number {
+  return 512 * process.resourceUsage().fsRead;
+}
+
+/**
+ * Tells a read from the cache from one of unwritten space, which needs no device either. A file
+ * system that always reads directly refuses a misaligned read. One that accepts it can fall back to
+ * the cache, as btrfs does for compressed data, and ext4 for journalled data.
+ */
+function mayIgnoreDirect(fd: number): Promise<boolean> {
+  return readAt(fd, new Uint8Array(1), 0).then(
+    () => true,
+    (error: NodeJS.ErrnoException) => error.code !== 'EINVAL',
+  );
 }
 
 async function openDirect(path: string): Promise<number | null> {

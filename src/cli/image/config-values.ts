@@ -1,0 +1,16 @@
+import { parseProperties } from '../../base/properties.ts';
+import type { Container } from './container.ts';
+
+/** The value of each key of a `zoo.cfg`, as the server reads it. */
+export type ConfigValues = ReadonlyMap<string, string>;
+
+export function valuesIn(config: string): Map<string, string> {
+  return new Map(parseProperties(config).lines.map(({ key, value }) => [key, value]));
+}
+
+/** Adds the server lines of the file that `dynamicConfigFile` names. */
+export function valuesWithMembers(container: Container, config: string): ConfigValues {
+  const values = valuesIn(config);
+  const members = container.read(values.get('dynamicConfigFile') ?? '');
+  return new Map([...values, ...valuesIn(members ?? '')]);
+}

@@ -1,0 +1,120 @@
+/** Decides the server's uid in the drop-in image, and which directories root gives to it. */
+
+import { posix } from 'node:path';
+import { valuesIn } from './config-values.ts';
+import { isFile, type RootContainer } from './container.ts';
+import type { Draft } from './draft.ts';
+import { configParts, textOf } from './new-config.ts';
+import { chooseUid, DEFAULT_UID, isGenerated, isImagesOwn } from './server-uid.ts';
+import { translate } from './translate.ts';
+
+/** The directories that the Dockerfile creates for the server. */
+const IMAGES_DIRECTORIES = [
+  '/conf',
+  '/data',
+  '/datalog',
+  '/logs',
+  '/bitnami',
+  '/bitnami/zookeeper',
+  '/bitnami/zookeeper/data',
+  '/var/lib/zookeeper',
+  '/var/lib/zookeeper/data',
+  '/var/lib/zookeeper/log',
+];
+
+export interface OwnerChange {
+  /** Absolute. It is created if it is missing. */
+  readonly directory: string;
+  /** Only what belongs to this uid changes its owner. */
+  readonly from: number;
+  /** Whether the files below the directory change their owner too. */
+  readonly isRecursive: boolean;
+}
+
+export interface OwnersPlan {
+  readonly uid: number;
+  readonly changes: readonly OwnerChange[];
+  /** The files that root has given to the default uid, before it knew the server's. */
+  readonly generated: readonly string[];
+}
+
+/** Whether the server's user has yet to write a missing `zoo.cfg` or `myid`, or root does that. */
+export type Writer = 'server' | 'root';
+
+/** Throws a `Refusal` if the variables are invalid, or if no uid can use all directories. */
+export function planOwners(container: RootContainer, writer: Writer): OwnersPlan {
+  const draft = translate(container);
+  const { configPath } = draft;
+  // The file names the directories, they decide the uid, and that uid must not control the file.
+  if (isProvided(container, configPath, DEFAULT_UID)) {
+    const plan = planFor(container, draft, container.read(configPath) ?? '', writer);
+    if (plan.uid === DEFAULT_UID || isProvided(container, configPath, plan.uid)) return plan;
+  }
+  return planFor(container, draft, textOf(configParts(draft)), writer);
+}
+
+function planFor(
+  container: RootContainer,
+  draft: Draft,
+  config: string,
+  writer: Writer,
+): OwnersPlan {
+  const { conf, data } = draft.directories;
+  const served = directoriesIn(config);
+  // A file that root does not trust adds no directory, but it shows which ones are unused.
+  const named = directoriesIn(container.read(draft.configPath) ?? '');
+  const actual = named[0] === '' ? served : named;
+  const used = served.filter((path) => actual.some((one) => isWithin(one, path)));
+  const isGuess = actual.some((path) => path !== '' && !served.includes(path));
+  const withoutConfig = container.stat(draft.configPath) === null ? [conf] : [];
+  const withoutId = isFile(container, `${data}/myid`) ? [] : [data];
+  const written = writer === 'server' ? [...used, ...withoutConfig, ...withoutId] : used;
+  const uid = chooseUid(container, volumesAmong(container, written), isGuess);
+
+  const logs = draft.variables.get('ZOO_LOG_DIR');
+  // A directory that already has logs may be the host's /var/log.
+  const withoutLogs = container.hasFiles(logs) ? [] : [logs];
+  const own =
+    uid === DEFAULT_UID ? [] : IMAGES_DIRECTORIES.filter((path) => isImagesOwn(container, path));
+  const files = uid === DEFAULT_UID ? [] : [draft.configPath, draft.jaasPath, `${data}/myid`];
+  const changes = (directories: string[], from: number, isRecursive: boolean): OwnerChange[] =>
+    directories.map((directory) => ({ directory, from, isRecursive }));
+  return {
+    uid,
+    generated: files
+      .map((path) => container.pathWithoutLinks(path) ?? '')
+      .filter((path) => isGenerated(container, path)),
+    changes: [
+      ...changes(own, DEFAULT_UID, false),
+      ...changes(volumesAmong(container, [...withoutConfig, ...withoutLogs]), 0, false),
+      ...changes(volumesAmong(container, [data, ...served]), 0, true),
+    ],
+  };
+}
+
+function directoriesIn(config: string): string[] {
+  const values = valuesIn(config);
+  return [values.get('dataDir') ?? '', values.get('dataLogDir') ?? ''];
+}
+
+function isWithin(path: string, directory: string): boolean {
+  return posix.join(path, '/').startsWith(posix.join(directory, '/'));
+}
+
+/** The server can create links on its volumes, so no link may decide what root changes. */
+export function volumesAmong(container: RootContainer, paths: readonly string[]): string[] {
+  const plain = paths.flatMap((path) => (path && container.pathWithoutLinks(path)) || []);
+  return [...new Set(plain)].filter(
+    (path) => container.isMounted(path) && !/^\/(dev|proc|sys)(\/|$)/.test(path),
+  );
+}
+
+/** Whether the server cannot have written the file. Any other file could name any directory. */
+function isProvided(container: RootContainer, path: string, uid: number): boolean {
+  if (!isFile(container, path)) return false;
+  // The files of a ConfigMap are root's links.
+  if ((container.ownerOfLink(path) ?? 0) !== 0) return false;
+  // Unless the mount is read-only, a file's owner can change its mode.
+  if (container.stat(path)?.uid !== 0 && !container.isOnReadOnlyMount(path)) return false;
+  return container.allows(uid, 'write', path) === false;
+}
