@@ -1,5 +1,5 @@
 // Quoll and ZooKeeper with thousands of sessions, millions of watches and a large tree.
-import { appendFileSync, mkdirSync } from 'node:fs';
+import { appendFileSync, mkdirSync, readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { projectRoot } from '../test/lib/builds.mjs';
@@ -16,12 +16,29 @@ import {
 } from './scale/report.mjs';
 import { runRow } from './scale/run-row.mjs';
 import { Site } from './scale/site.mjs';
+import { STANDALONE_MARKER, standaloneReport } from './scale/standalone-report.mjs';
+import { STANDALONE_ROWS } from './scale/standalone-rows.mjs';
 import { TREE_ROWS } from './scale/tree-rows.mjs';
 
-const ROWS = { ...CLIENT_ROWS, ...TREE_ROWS };
+const ENSEMBLE = {
+  plans: { ...CLIENT_ROWS, ...TREE_ROWS },
+  systems: SERVERS,
+  report,
+  file: 'scale.jsonl',
+};
+const STANDALONE = {
+  plans: STANDALONE_ROWS,
+  systems: { quoll: SERVERS.quoll },
+  report: standaloneReport,
+  file: 'scale-standalone.jsonl',
+  marker: STANDALONE_MARKER,
+};
+const { version } = JSON.parse(readFileSync(join(projectRoot, 'package.json'), 'utf8'));
 const USAGE = `Usage: npm run bench:scale -- [options]
 
-  --rows A,B        ${Object.keys(ROWS).join(', ')} (all)
+  --rows A,B        ${Object.keys(ENSEMBLE.plans).join(', ')} (all)
+  --standalone      one Quoll server at the largest sizes instead, with the rows
+                    ${Object.keys(STANDALONE.plans).join(', ')}, a results file and a table of their own
   --until STEP      end each row after this step, such as backup
   --servers A,B     ${Object.keys(SERVERS).join(', ')} (both)
   --scale F         a fraction of the full size, above 0 and at most 1 (1)
@@ -54,8 +71,9 @@ function parseOptions() {
       scale: text('1'),
       heap: text('6'),
       limit: text('1200'),
-      results: text(join(projectRoot, '.tmp/bench/scale.jsonl')),
+      results: text(),
       markdown: text(),
+      standalone: { type: 'boolean' },
       report: { type: 'boolean' },
       help: { type: 'boolean' },
     },
@@ -64,12 +82,14 @@ function parseOptions() {
   if (!(scale > 0 && scale <= 1)) refuse('--scale must be above 0 and at most 1');
   if (!(Number.isInteger(heapGiB) && heapGiB > 0)) refuse('--heap must be a positive integer');
   if (!(limit > 0)) refuse('--limit must be a positive number');
-  const rows = namesOf('rows', values.rows, ROWS);
-  const servers = namesOf('servers', values.servers, SERVERS);
-  const lacking = rows.find((row) => !Object.hasOwn(ROWS[row](scale).steps, values.until));
+  const suite = values.standalone ? STANDALONE : ENSEMBLE;
+  const rows = namesOf('rows', values.rows, suite.plans);
+  const servers = namesOf('servers', values.servers, suite.systems);
+  const results = values.results ?? join(projectRoot, '.tmp/bench', suite.file);
+  const lacking = rows.find((row) => !Object.hasOwn(suite.plans[row](scale).steps, values.until));
   if (values.until !== undefined && lacking !== undefined)
     refuse(`--until: the row ${lacking} has no step "${values.until}"`);
-  return { ...values, rows, servers, scale, heapGiB, limitMs: limit * 1000 };
+  return { ...values, suite, results, rows, servers, scale, heapGiB, limitMs: limit * 1000 };
 }
 
 /** A step needs the earlier ones, so a row can only be shortened at its end. */
@@ -80,7 +100,7 @@ function planUntil(plan, last) {
   return { ...plan, steps: Object.fromEntries(steps.slice(0, count)) };
 }
 
-async function measure({ rows, until, servers, scale, heapGiB, limitMs, results }) {
+async function measure({ suite, rows, until, servers, scale, heapGiB, limitMs, results }) {
   mkdirSync(dirname(results), { recursive: true });
   const busy = busyness(machineFacts(false));
   if (busy !== null) console.error(`Warning: ${busy.message}`);
@@ -88,14 +108,14 @@ async function measure({ rows, until, servers, scale, heapGiB, limitMs, results 
     for (const server of servers) {
       const machine = machineFacts(true);
       const save = (result) => {
-        const record = { row, server, scale, machine, ...result };
+        const record = { row, server, scale, version, machine, ...result };
         appendFileSync(results, `${JSON.stringify(record)}\n`);
       };
-      const plan = planUntil(ROWS[row](scale), until);
+      const plan = planUntil(suite.plans[row](scale), until);
       // If this process is killed, the report must not show the figures of an earlier run.
       for (const step of Object.keys(plan.steps)) save({ step, failure: 'it was interrupted' });
       const directory = join(projectRoot, '.tmp/bench/scale', `${row}-${server}`);
-      const site = new Site(server, directory, { heapGiB, scale, settings: plan.settings });
+      const site = new Site(server, directory, { ...plan, heapGiB, scale });
       await runRow(site, plan, limitMs, (result) => {
         save(result);
         console.error(`${row} ${result.step} ${server}: ${describeResult(result)}`);
@@ -114,11 +134,12 @@ function refuseUnlessLts(version, subject) {
 }
 
 /** The file gets every row, whichever of them this run has measured. */
-function publish(results, { markdown, scale }) {
+function publish(results, { suite, markdown, scale }) {
   for (const { row, machine } of latestResults(results, scale))
     refuseUnlessLts(machine.node, `the result of ${row} is from`);
-  const all = { rows: Object.keys(ROWS), servers: Object.keys(SERVERS), scale };
-  writeReport(markdown, (published) => report(ROWS, results, all, published));
+  const { plans, systems, marker } = suite;
+  const all = { rows: Object.keys(plans), servers: Object.keys(systems), scale };
+  writeReport(markdown, (published) => suite.report(plans, results, all, published), marker);
 }
 
 const options = parseOptions();
@@ -132,4 +153,5 @@ if (!options.report && options.markdown !== undefined) refuseUnlessLts();
 if (!options.report) await measure(options);
 const saved = readResults(options.results);
 if (options.markdown !== undefined) publish(saved, options);
-process.stdout.write(`${report(ROWS, saved, options)}\n`, () => process.exit());
+const { suite } = options;
+process.stdout.write(`${suite.report(suite.plans, saved, options)}\n`, () => process.exit());

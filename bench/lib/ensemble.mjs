@@ -60,7 +60,8 @@ export class OwnEnsemble {
     const findLeader = async () => {
       const roles = await Promise.all(this.members.map(({ id }) => this.#ensemble.roleOf(id)));
       const followers = roles.filter((role) => role === 'follower');
-      return followers.length === roles.length - 1 && this.members[roles.indexOf('leader')];
+      const leader = roles.indexOf(roles.length === 1 ? 'standalone' : 'leader');
+      return followers.length === roles.length - 1 && this.members[leader];
     };
     const what = `the ${this.name} servers have a leader`;
     this.leader = await eventually(what, findLeader, SETTLE_TIMEOUT_MS, POLL_MS);
@@ -92,11 +93,17 @@ export class OwnEnsemble {
   }
 }
 
-/** Calls `work` with a running ensemble of each system, whose data is in `parent` meanwhile. */
+/**
+ * Calls `work` with a running ensemble of each system, whose data is in `parent` meanwhile. A system
+ * is a name, or an object with `name` and `settingsOf`.
+ */
 export async function withEnsembles(systems, { root, parent, size }, work) {
   mkdirSync(parent, { recursive: true });
   const directory = mkdtempSync(join(parent, 'bench-ensembles-'));
-  const ensembles = systems.map((name) => new OwnEnsemble(name, root, join(directory, name), size));
+  const ensembles = systems.map((system, i) => {
+    const { name = system, settingsOf } = system;
+    return new OwnEnsemble(name, root, join(directory, `${name}-${i}`), size, { settingsOf });
+  });
   try {
     for (const ensemble of ensembles) await ensemble.start('/');
     await work(ensembles);

@@ -71,6 +71,7 @@ class Client {
     if (xid === XID_EVENT) return this.#onEvent?.();
     if (this.hasSession && err !== 0) return this.fail(new Error(`a request failed with ${err}`));
     this.hasSession = true;
+    this.#call.sendNext?.();
     if (--this.#call.replies === 0) this.#call.resolve();
   }
 
@@ -79,6 +80,24 @@ class Client {
     return new Promise((resolve) => {
       this.#call = { replies, resolve };
       this.socket.write(frames);
+    });
+  }
+
+  /**
+   * Keeps `depth` requests in flight until the iterator `frames` ends, and waits for their replies.
+   * Several clients may share the iterator.
+   */
+  stream(frames, depth) {
+    return new Promise((resolve) => {
+      const sendNext = () => {
+        const { done, value } = frames.next();
+        if (done) return;
+        this.#call.replies++;
+        this.socket.write(value);
+      };
+      this.#call = { replies: 0, resolve, sendNext };
+      for (let i = 0; i < depth; i++) sendNext();
+      if (this.#call.replies === 0) resolve();
     });
   }
 

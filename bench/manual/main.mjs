@@ -16,8 +16,8 @@ const USAGE = `npm run bench:manual -- [options] [PART...]
 
 Measures the named parts, or else the timed ones that have no saved result for this build. Prints the
 tables, and writes them into ${PAGES.join(', ')} once every timed part
-has a result. applications, application-bytes, archive-requests and sites run only when they are
-named. Their tables are written at once; the first two share one.
+has a result. applications, application-bytes, large-clickhouse, archive-requests and sites run only
+when they are named. Their tables are written at once; the first two share one.
 Needs Node.js ${LTS}, except with --smoke.
 
   --write   measure nothing, and use the saved results even if their builds differ

@@ -122,7 +122,13 @@ test('a result from another Node.js than the LTS is not published', () => {
 test('the timed tables are replaced together, and those of a separate part by themselves', () => {
   const counted = { 'archive-requests': { ...timed.bursts, version: '0' } };
   const ofSites = ['sitesHeadline', 'roundTrips', 'sites'];
-  const separate = [...ofSites, 'requests', 'applications', 'applicationsMethod'];
+  const separate = [
+    ...ofSites,
+    'requests',
+    'applications',
+    'applicationsMethod',
+    'largeClickHouse',
+  ];
   expect(Object.keys(sectionsOf(timed))).toEqual(
     SECTIONS.filter((name) => !separate.includes(name)),
   );

@@ -107,6 +107,15 @@ export const PARTS = {
     ),
     isSeparate: true,
   },
+  'large-clickhouse': {
+    ...script(
+      4,
+      'large-clickhouse.mjs',
+      '--seconds 3 --rounds 3 --warm-up 6',
+      '--seconds 0.05 --rounds 1 --warm-up 0.05 --scale 0.1',
+    ),
+    isSeparate: true,
+  },
   sites: {
     ...script(
       8,

@@ -6,12 +6,14 @@ import {
   applicationsNote,
   headlineNote,
   heapNote,
+  largeClickHouseNote,
   RANGE_MAX,
   shaNote,
   sitesNote,
 } from './texts.mjs';
 
 export const PEERS = { quoll: 'Quoll', zookeeper: `ZooKeeper ${ZOOKEEPER_VERSION}` };
+const THREADS = { quoll: 'No I/O thread', threads: 'One I/O thread', zookeeper: PEERS.zookeeper };
 const comparison = (rows) => ({ columns: PEERS, ratio: ['quoll', 'zookeeper'], rows });
 
 /**
@@ -95,6 +97,14 @@ export const TABLES = {
       Pinot: 'applications/pinot',
     },
   },
+  largeClickHouse: {
+    columns: THREADS,
+    note: largeClickHouseNote,
+    rows: {
+      'Large ClickHouse: the busiest thread of any server': 'large-clickhouse/busiest',
+      'Large ClickHouse: all threads of all three servers': 'large-clickhouse/total',
+    },
+  },
   bursts: comparison({
     '5,000 watchers of one znode: CPU time': 'bursts/fanout.cpuMs',
     '5,000 watchers: longest stall': 'bursts/fanout.stallMs',
@@ -115,7 +125,7 @@ export const TABLES = {
       `The rows for memory show the largest of three servers, and the other rows a single server. ${heapNote(results)}`,
   },
   threads: {
-    columns: { quoll: 'No I/O thread', threads: 'One I/O thread', zookeeper: PEERS.zookeeper },
+    columns: THREADS,
     rows: {
       'TLS reads, 64 × 1: main thread': 'threads/tls-reads-64x1.mainCpu',
       'TLS reads, 64 × 1: all threads': 'threads/tls-reads-64x1.totalCpu',

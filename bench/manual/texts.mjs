@@ -39,6 +39,9 @@ export const APPLICATIONS_METHOD = bullets([
   "**The applications' disk writes** (`application-bytes.mjs`) are counted over whole intervals between snapshots, for at least 10 s, with each system's default interval. Each mix gets a new standalone server, because members write their snapshots at different times. At a mix's own rate, an interval can take 20 minutes, so the mix runs without its reads and pauses. It runs one step at a time, so that steps do not share appends. The bytes are the block device's own count, between two calls of `sync`, so they include the file system's metadata. Where the average write to the log is below 64 KiB, Quoll's bytes include the [zeros in new segments](../docs/internals/server.md#durability).",
 ]);
 
+export const largeClickHouseNote = ({ 'large-clickhouse': { version, machine } }) =>
+  `CPU time is in percent of a core. Measured with Quoll ${version} on ${describeHardware(machine)}.`;
+
 export const sitesNote = ({ sites }) =>
   `Both tables were measured with Quoll ${sites.version} on ${describeHardware(sites.machine)}.`;
 

@@ -1,5 +1,5 @@
 // A client that keeps its session and its watches when its connection ends.
-import { Connection, Fields, OpCode } from '../../test/lib/wire.mjs';
+import { Connection, Fields, Flag, OpCode } from '../../test/lib/wire.mjs';
 import { sleep } from '../lib/processes.mjs';
 
 export const SET_WATCHES = 101;
@@ -72,6 +72,10 @@ export class Client {
   set(path, data) {
     const write = { kind: 'set', path, data, version: -1 };
     return this.#ask(`setData ${path}`, (link) => link.write(write));
+  }
+
+  createEphemeral(path) {
+    return this.#ask(`create ${path}`, (link) => link.create(path, { flags: Flag.ephemeral }));
   }
 
   /** Closes the connection and leaves the session to expire, as a killed process does. */

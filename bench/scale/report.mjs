@@ -7,7 +7,7 @@ import { formatNumber, formatValue } from '../lib/stats.mjs';
 export const SERVERS = { quoll: 'Quoll', zookeeper: 'ZooKeeper' };
 const MARKER = '<!-- scale: written by npm run bench:scale -- --report --markdown -->';
 
-const duration = (ms) => (ms >= 1000 ? formatValue(ms / 1000, 's') : formatValue(ms, 'ms'));
+export const duration = (ms) => (ms >= 1000 ? formatValue(ms / 1000, 's') : formatValue(ms, 'ms'));
 const COLUMNS = [
   ['Time', ({ timeMs }) => duration(timeMs)],
   ['Longest wait', ({ waitMs }) => duration(waitMs)],
@@ -19,7 +19,7 @@ const COLUMNS = [
   ['Longest GC', ({ gcMs }) => duration(gcMs)],
 ];
 
-const line = (cells) => `| ${cells.join(' | ')} |`;
+export const line = (cells) => `| ${cells.join(' | ')} |`;
 
 export function describeResult({ figures, failure }) {
   return failure ?? COLUMNS.map(([name, cell]) => `${name}: ${cell(figures)}`).join('; ');
@@ -93,9 +93,9 @@ export function report(plans, results, { rows, servers, scale }, published = new
 }
 
 /** Replaces the table's section of the file by `textOf(publishedRows)`, or appends one. */
-export function writeReport(file, textOf) {
+export function writeReport(file, textOf, marker = MARKER) {
   const page = existsSync(file) ? readFileSync(file, 'utf8') : '';
   const text = textOf(publishedRows(page));
-  const appended = `${page}${page === '' ? '' : '\n'}${MARKER}\n\n${text}\n\n${RESULTS_END}\n`;
-  writeFileSync(file, withSection(page, MARKER, text) ?? appended);
+  const appended = `${page}${page === '' ? '' : '\n'}${marker}\n\n${text}\n\n${RESULTS_END}\n`;
+  writeFileSync(file, withSection(page, marker, text) ?? appended);
 }

@@ -1,4 +1,4 @@
-// The three servers of one row, and everything that must end with them.
+// The servers of one row, and everything that must end with them.
 import { createHash } from 'node:crypto';
 import { rmSync } from 'node:fs';
 import { connect } from 'node:net';
@@ -16,7 +16,7 @@ import { scaled } from './sizes.mjs';
 
 const PROBE = fileURLToPath(new URL('probe.cjs', import.meta.url));
 const POLL_MS = 100;
-const CONNECTS_AT_ONCE = 100;
+export const CONNECTS_AT_ONCE = 100;
 const WARM_UP_WRITES = 20_000;
 const WARM_UP_DEPTH = 10;
 export const SUPER_USER = 'super:admin';
@@ -33,12 +33,12 @@ export class Site {
   #abort = new AbortController();
   #cleanUps = [];
 
-  constructor(name, directory, { heapGiB, scale, settings }) {
+  constructor(name, directory, { heapGiB, scale, settings, servers = 3 }) {
     this.scale = scale;
     this.name = name;
     this.directory = directory;
     this.settings = { ...SETTINGS, ...settings };
-    this.ensemble = new OwnEnsemble(name, projectRoot, directory, 3, {
+    this.ensemble = new OwnEnsemble(name, projectRoot, directory, servers, {
       heapGiB,
       settingsOf: ({ httpPort }) => ({
         ...this.settings,

@@ -22,7 +22,7 @@ const WRITER_PAUSE_MS = 10;
 const IDLE_SHARE = 0.2;
 const IDLE_WAIT_SECONDS_MAX = 120;
 /** Both servers take a snapshot on request only through the AdminServer. */
-const SETTINGS = {
+export const SNAPSHOT_SETTINGS = {
   'admin.enableServer': true,
   'admin.serverAddress': '127.0.0.1',
   // A snapshot can take longer than the default of 30 s, and nothing is sent meanwhile.
@@ -49,6 +49,10 @@ async function requestSnapshot(site, member, isStreaming) {
   throw new Error(`snapshot answered ${response.statusCode}: ${await readText(response)}`);
 }
 
+export async function takeSnapshot(site) {
+  await readText(await requestSnapshot(site, site.leader, false));
+}
+
 async function command(site, member, args) {
   const env = { ...environment, QUOLL_SERVER: member.address, QUOLL_AUTH: `digest:${SUPER_USER}` };
   const { code, stderr } = await runQuoll(args, { env, signal: site.signal, timeout: 0 });
@@ -56,7 +60,7 @@ async function command(site, member, args) {
 }
 
 /** Keeps the snapshots, collections and disk writes that earlier work has caused out of a step. */
-async function untilIdle(site) {
+export async function untilIdle(site) {
   const usedSeconds = () => site.ensemble.pids.reduce((sum, pid) => sum + cpuSeconds(pid), 0);
   for (let seconds = 1; ; seconds++) {
     const before = usedSeconds();
@@ -77,7 +81,7 @@ async function expectData(member, path, expected) {
 }
 
 /** The subtree /doomed is what `rm -r` deletes, and /kept is the rest. */
-class Tree {
+export class Tree {
   constructor(znodes, doomed, valueBytes) {
     this.sizes = { '/kept': znodes - doomed, '/doomed': doomed };
     this.valueBytes = valueBytes;
@@ -104,7 +108,7 @@ class Tree {
   }
 
   snapshot(site) {
-    return { work: async () => readText(await requestSnapshot(site, site.leader, false)) };
+    return { work: () => takeSnapshot(site) };
   }
 
   backup(site) {
@@ -187,7 +191,7 @@ function treeRow(subject, znodes, doomed, valueBytes) {
     remove: step(`\`rm -r\` of ${count(doomed)}`, tree.remove),
     'catch-up': step('catch-up under writes', tree.catchUp),
   };
-  return { settings: SETTINGS, setUp: (site) => tree.fill(site), steps };
+  return { settings: SNAPSHOT_SETTINGS, setUp: (site) => tree.fill(site), steps };
 }
 
 function znodes(scale) {
