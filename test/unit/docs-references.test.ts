@@ -86,8 +86,9 @@ it('links and anchors in Markdown files resolve', () => {
 });
 
 it('each figure in the text of a link occurs at its target', () => {
-  // The changelog gives the figures of earlier versions.
-  const current = pages.filter((page) => page !== 'CHANGELOG.md');
+  // The changelogs give the figures of earlier versions.
+  const changelogs = ['CHANGELOG.md', 'docs/reference/earlier-releases.md'];
+  const current = pages.filter((page) => !changelogs.includes(page));
   const claimsOf = (page: string) =>
     labelledLinksOf(page).flatMap(({ text, target }) =>
       figuresIn(text).map((figure) => `${figure} at ${target}`),
