@@ -26,6 +26,7 @@ const files = [
 const pages = files.filter((path) => path.endsWith('.md'));
 const manual = pages.filter((path) => path.startsWith('docs/') || !path.includes('/'));
 const sources = files.filter((path) => /\.(ts|mjs)$/.test(path));
+const deployed = ['deploy', 'tools/packages/files'].flatMap(filesIn);
 
 const proseOf = (page: string) => read(page).replace(/^ *```[\s\S]*?^ *```$/gm, '');
 
@@ -100,9 +101,11 @@ it('each figure in the text of a link occurs at its target', () => {
   expect(brokenReferences(current, claimsOf, occurs)).toEqual([]);
 });
 
-it('manual pages named in source files and READMEs exist', () => {
-  const named = (path: string) => captures(read(path), /\b(docs\/[\w/-]+\.md(?:#[\w-]+)?)/g);
-  expect(brokenReferences([...sources, ...pages], named)).toEqual([]);
+const manualPagesNamedIn = (path: string) =>
+  captures(read(path), /\b(docs\/[\w/-]+\.md(?:#[\w-]+)?)/g);
+
+it('manual pages named in source files, deployment files and READMEs exist', () => {
+  expect(brokenReferences([...sources, ...deployed, ...pages], manualPagesNamedIn)).toEqual([]);
 });
 
 it('source paths named in the manual exist', () => {
@@ -141,27 +144,32 @@ it('pages in the npm package link only to files in the package', () => {
 });
 
 /** Pages that only point to the new place of their text. */
-const MOVED = [
-  'docs/configuration.md',
-  'docs/from-zookeeper.md',
-  'docs/operating/backup-and-recovery.md',
-];
+const stubs = pages.filter((page) =>
+  read(page).startsWith('<!-- This page is kept because a release names it. -->'),
+);
 
-it.each([
-  'docs/configuration.md',
-  'docs/from-zookeeper.md',
-  'docs/migrating/from-zookeeper.md',
-  'docs/operating/archive.md',
-  'docs/operating/backup-and-recovery.md#missing-log',
-  'docs/operating/disk-faults.md#missing-log',
-  'docs/operating/reconfigure.md#shrink-an-ensemble',
-  'docs/operating/security.md#enable-encryption-without-downtime',
-])('%s, which a released message or chart names, exists', (target) => {
-  expect(resolves(target)).toBe(true);
+it('the pages and sections that a release names to its users still exist', () => {
+  const list = 'test/unit/testdata/released-manual-paths.txt';
+  const isKept = (target: string) => {
+    const [path = '', anchor] = target.split('#');
+    // A renamed section keeps its earlier anchor. Today's links must use the heading.
+    return resolves(target) || (exists(path) && read(path).includes(`<a id="${anchor}">`));
+  };
+  expect(brokenReferences([list], () => captures(read(list), /^(docs.*)$/gm), isKept)).toEqual([]);
+});
+
+it('no page or message sends its reader to a page that has moved', () => {
+  expect(stubs).toContain('docs/configuration.md');
+  const isCurrent = (target: string) => !stubs.includes(target.split('#')[0] ?? '');
+  const others = [...sources, ...deployed, ...pages].filter(
+    (path) => !stubs.includes(path) && path !== 'test/unit/docs-references.test.ts',
+  );
+  expect(brokenReferences(pages, linksOf, isCurrent)).toEqual([]);
+  expect(brokenReferences(others, manualPagesNamedIn, isCurrent)).toEqual([]);
 });
 
 it('an index lists every page of the manual', () => {
   const indexes = ['docs/README.md', 'docs/client/README.md'];
-  const listed = [...indexes, ...indexes.flatMap(linksOf), ...MOVED];
+  const listed = [...indexes, ...indexes.flatMap(linksOf), ...stubs];
   expect(pages.filter((page) => page.startsWith('docs/') && !listed.includes(page))).toEqual([]);
 });
