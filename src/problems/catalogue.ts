@@ -1,4 +1,5 @@
-import { type ClientHandling, REASONS, type ReasonRow } from '../server/service/reasons.ts';
+import type { ClientHandling, Row } from '../server/service/reasons/row.ts';
+import { REASONS } from '../server/service/reasons.ts';
 import { ARCHIVE } from './entries/archive.ts';
 import { CLIENT_ERRORS } from './entries/client-errors.ts';
 import { CLIENTS } from './entries/clients.ts';
@@ -50,7 +51,7 @@ const CLIENTS_SEE: Readonly<Record<ClientHandling, string>> = {
   disconnected: 'This server disconnects its clients, which then try the other servers.',
 };
 
-const reasons = new Map<string, ReasonRow>(Object.entries(REASONS));
+const reasons = new Map<string, Row>(Object.entries(REASONS));
 const findings = new Map<string, readonly [Severity, string]>(Object.entries(FINDINGS));
 
 /** Joins an entry with the row that the server or `quoll status` has for the same code. */

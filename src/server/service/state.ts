@@ -1,5 +1,6 @@
 import { SEQUENCE_MAX, SEQUENCE_WARNING } from '../../base/sequence-limit.ts';
-import { CLIENT_HANDLING, type ClientHandling, REASONS, type ReasonCode } from './reasons.ts';
+import { CLIENT_HANDLING, type ClientHandling } from './reasons/row.ts';
+import { REASONS, type ReasonCode } from './reasons.ts';
 
 const MIB = 2 ** 20;
 const FREE_SHARE_MIN = 0.1;

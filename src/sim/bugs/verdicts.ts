@@ -72,7 +72,9 @@ export const VERDICT_BUGS: readonly PlantedBug[] = [
     ...after(['partition']),
     name: 'a voter that cannot reach the leader is not told to check the network',
     breaks: ADVICE,
-    edits: [edit('server/service/reasons.ts', 'Check the network between the voters. ', '')],
+    edits: [
+      edit('server/service/reasons/elections.ts', 'Check the network between the voters. ', ''),
+    ],
   },
   {
     ...after(['movedVolume']),

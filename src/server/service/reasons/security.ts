@@ -1,0 +1,62 @@
+import { NOTE, type Row, WARNING } from './row.ts';
+
+/** Certificates, keys and passwords. */
+export const SECURITY = {
+  'cluster-key-mismatch': {
+    ...WARNING,
+    isLogged: true,
+    message: 'its cluster key differs from that of other running servers',
+    advice:
+      'Give all servers the gossip.keyFile of those that have a leader. A server reloads that file by itself, but needs a restart if you add the setting.',
+  } satisfies Row as Row,
+  'peer-certificate-rejected': {
+    ...WARNING,
+    isLogged: true,
+    message: 'a certificate is rejected between it and other running servers',
+    advice:
+      'Search the logs of both sides for "TLS handshake failed" and "rejected", which give the reason. Correct the key store or trust store of quorum TLS, which a server reloads by itself.',
+  } satisfies Row as Row,
+  'peer-login-rejected': {
+    ...WARNING,
+    isLogged: true,
+    message: 'SASL authentication fails between it and other running servers',
+    advice:
+      'Search the logs of both sides for "quorum authentication failed". Correct the credentials in the JAAS file. A server reloads users and passwords by itself; other changes to that file need a restart.',
+  } satisfies Row as Row,
+  'peer-handshake-unanswered': {
+    ...WARNING,
+    isLogged: true,
+    message: 'other servers are running, but complete no handshake with it',
+    advice:
+      'Give all servers the gossip.keyFile, sslQuorum and quorum.auth settings of those that have a leader, and restart the changed ones. If the settings agree, check for a slow network, DNS server or KDC, or a starved CPU.',
+  } satisfies Row as Row,
+  'certificate-expired': {
+    ...WARNING,
+    message: 'its certificate or an issuer has expired, so new TLS connections fail',
+    advice: 'Replace the key store. The server reloads it without a restart.',
+  } satisfies Row as Row,
+  'certificate-expiring': {
+    ...NOTE,
+    message: 'its certificate or an issuer expires soon',
+    advice: 'Replace the key store. The server reloads it without a restart.',
+  } satisfies Row as Row,
+  'peer-handshake-failed': {
+    ...WARNING,
+    isLogged: true,
+    message: 'its open connections to peers work, but new ones fail with the current credentials',
+    advice:
+      'Correct the key stores, trust stores or JAAS files, or put unexpired previous ones back. The servers reload them. A server that restarts before the correction cannot rejoin.',
+  } satisfies Row as Row,
+  // A note, because a new store password or path in zoo.cfg causes it until the rolling restart.
+  'reload-failed': {
+    ...NOTE,
+    message: 'it cannot load changed certificates, keys or passwords, and may fail to restart',
+    advice: 'Correct the file that its log names before you restart the server.',
+  } satisfies Row as Row,
+  'ignored-security-key': {
+    ...WARNING,
+    message: 'an unknown configuration key is ignored, which may weaken security',
+    advice:
+      'Its log and "quoll config" name the key. Correct or remove it, and restart the server.',
+  } satisfies Row as Row,
+};
