@@ -131,7 +131,7 @@ export type ConditionSource = () => readonly Condition[];
 export class ProcessStatus implements ServerStatus {
   readonly version: string = versionText(VERSION, BUILT_AT);
   readonly whitelist: readonly string[];
-  readonly startedMs: number;
+  private readonly startedMs: number;
   readonly loopDelay: ReturnType<ProcessProbe['measureLoopDelay']>;
   readonly latencies: LatencyHistograms = new LatencyHistograms();
   readonly corruptFiles: CorruptFiles;

@@ -193,8 +193,7 @@ export interface ServerStatus {
   readonly lineage?: LineageStatus;
   /** Null or absent if this server does not archive. */
   readonly archive?: ArchiveStatus | null;
-  /** When the server started, on its monotonic clock. */
-  readonly startedMs: number;
+  readonly uptimeMs: number;
   readonly storage: StorageStatus;
   /** Absent or null while no replica accepts clients. */
   readonly clients?: { readonly controls: Controls } | null;

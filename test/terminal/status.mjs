@@ -32,7 +32,10 @@ export async function checkEnsembleStatus(kind) {
     await ensemble.startAll(kind === 'quoll' ? [1, 2, 3] : [1, 2]);
     if (kind === 'quoll') {
       const table = await expectStatus(0, /survives 1 more voter failure\nfeature level: \d+\n$/);
-      assert.equal(table.match(/(leader|follower) +\d+ +Quoll .*iB +\d+[sm]$/gm).length, 3);
+      assert.equal(
+        table.match(/(leader|follower) +\d+ +Quoll .*iB +\d+[sm] +\d+[sm]$/gm).length,
+        3,
+      );
       await ensemble.kill(3);
     }
     await expectStatus(

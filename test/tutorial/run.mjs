@@ -73,7 +73,7 @@ function linesOf(text, command) {
   if (!VARYING.test(command)) return lines;
   const general = (line) =>
     line
-      .replace(/0x[0-9a-f]+|\d[\d.]*( [KMGT]iB|[sm]$)?/g, 'N')
+      .replace(/0x[0-9a-f]+|\d[\d.]*( [KMGT]iB|[sm]\b)?/g, 'N')
       .replace(/leader|follower/, 'voter')
       .replace(/ +/g, ' ');
   return lines.map(general);

@@ -24,6 +24,8 @@ export interface ArchiveHealth {
 export interface HealthReport extends Partial<ReplicaFacts> {
   readonly version: string;
   readonly phase: ServerPhase;
+  /** Absent up to version 0.9.0. */
+  readonly uptimeMs?: number;
   /** Absent up to version 0.2.0. */
   readonly service?: ServiceState;
   /** As in `srvr`, which a leader with `leaderServes=no` does not answer. */
@@ -76,6 +78,7 @@ export function healthReportOf(status: ServerStatus): HealthReport {
   return {
     version: status.version,
     phase: status.phase,
+    uptimeMs: status.uptimeMs,
     service,
     mode: knownMode(status, service) ?? undefined,
     ...status.replicaFacts?.(),

@@ -35,7 +35,7 @@ export const STATUS: ServerStatus = {
   },
   ensemble: null,
   gossip: null,
-  startedMs: 0,
+  uptimeMs: 7_200_000,
   storage: {
     snapshotMs: new Summary(),
     snapshotLoadMs: new Summary(),

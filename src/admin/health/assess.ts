@@ -118,7 +118,7 @@ function summaryOf(
 ): string {
   if (status === 'unavailable') return 'no server is known to accept writes';
   if (count === null) return 'the ensemble has a leader, but its failure tolerance is unknown';
-  if (isStandalone) return STANDALONE.message;
+  if (isStandalone) return 'the standalone server is serving requests';
   if (count === 0) return 'one more voter failure can stop the ensemble';
   return `the ensemble survives ${count} more voter ${count === 1 ? 'failure' : 'failures'}`;
 }

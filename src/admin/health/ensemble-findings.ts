@@ -2,6 +2,7 @@ import {
   type EnsemblePoll,
   hasAny,
   isActive,
+  lacksReport,
   type PolledMember,
   REJECTED,
   shortVersion,
@@ -23,7 +24,7 @@ export function* ensembleFindings({ members, quorum }: EnsemblePoll): Generator<
       'cannot read the membership, so only the given servers were checked',
     );
   }
-  if (members.some(({ version, health }) => version?.includes('quoll') && !health)) {
+  if (members.some(lacksReport)) {
     yield finding(
       'limited-checks',
       'hlth is unavailable, so disk and membership problems can be missed, and majority quorums are assumed',

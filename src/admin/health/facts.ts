@@ -23,6 +23,7 @@ export interface ProbeResult {
   readonly version?: string | undefined;
   readonly membership?: string | undefined;
   readonly usedBytes?: number | undefined;
+  readonly uptimeMs?: number | undefined;
   /** Undefined if there is no answer. */
   readonly service?: ServiceState;
   readonly health?: HealthReport | undefined;
@@ -53,6 +54,11 @@ export interface EnsemblePoll {
 /** It follows or is a leader, whatever the state of its disk. */
 export function isActive({ mode }: PolledMember): boolean {
   return mode !== undefined && mode !== 'read-only';
+}
+
+/** A Quoll server that answers `srvr`, but whose own report is missing. */
+export function lacksReport({ version, health }: ProbeResult): boolean {
+  return version?.includes('quoll') === true && health === undefined;
 }
 
 export function shortVersion({ version }: PolledMember): string | null {

@@ -131,7 +131,7 @@ describe('mntr', () => {
     server.clock.advance(30_000);
     const names = ['connection_request_count', 'connection_drop_count', 'stale_sessions_expired'];
     expect(values(server, ...names)).toEqual(['1', '1', '1']);
-    expect(values(server, 'sessionless_connections_expired', 'uptime')).toEqual(['1', '30000']);
+    expect(values(server, 'sessionless_connections_expired', 'uptime')).toEqual(['1', '7200000']);
   });
 
   it('tells what the process and the storage measured', () => {

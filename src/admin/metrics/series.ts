@@ -35,7 +35,7 @@ export function emitMetrics(status: ServerStatus, context: ServerContext, sink: 
 }
 
 function emitGauges(status: ServerStatus, context: ServerContext, sink: MetricsSink): void {
-  const { traffic, counters, replica } = context;
+  const { traffic, counters } = context;
   sink.fraction('avg_latency', traffic.latencyMsMean);
   sink.gauge('max_latency', traffic.latencyMsMax);
   sink.gauge('min_latency', traffic.latencyMsMin);
@@ -43,7 +43,7 @@ function emitGauges(status: ServerStatus, context: ServerContext, sink: MetricsS
   sink.gauge('packets_sent', traffic.packetsSent);
   sink.gauge('num_alive_connections', context.connections.size);
   sink.gauge('outstanding_requests', outstandingRequests(context));
-  sink.gauge('uptime', replica.clock.monotonicMs() - status.startedMs);
+  sink.gauge('uptime', status.uptimeMs);
   // ZooKeeper reports the same when the figure is unavailable.
   sink.gauge('open_file_descriptor_count', status.openFileDescriptors());
   sink.gauge('max_file_descriptor_count', status.maxFileDescriptors());

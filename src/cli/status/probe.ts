@@ -51,13 +51,14 @@ export async function probe(host: StatusHost, peer: Peer): Promise<ProbeResult> 
   if (health === null) {
     const conditions = lostDirectoryIn(srvr);
     const lost = conditions.length > 0 && { service: serviceState({ ...HEALTHY, conditions }) };
-    return { ...base, ...(await askStandardWords(host, peer, base.mode)), ...lost };
+    return { ...base, ...(await askStandardWords(host, base)), ...lost };
   }
-  const { version, usedBytes, ensemble, serverId, mode = base.mode } = health;
+  const { version, usedBytes, uptimeMs, ensemble, serverId, mode = base.mode } = health;
   const id = mode === 'standalone' && ensemble === null ? undefined : serverId;
   const { membership, followers, votesWith, hasMismatch = false } = ensemble ?? {};
   const service = health.service ?? olderService(mode, health, hasMismatch);
-  return { peer, mode, id, version, usedBytes, service, membership, health, followers, votesWith };
+  const reported = { version, usedBytes, uptimeMs, service, membership, followers, votesWith };
+  return { peer, mode, id, health, ...reported };
 }
 
 /** Asks at the addresses of one server in turn, until it answers. */
@@ -119,8 +120,7 @@ async function askHealth(host: StatusHost, peer: Peer): Promise<HealthReport | n
 
 async function askStandardWords(
   host: StatusHost,
-  peer: Peer,
-  mode: string | undefined,
+  { peer, mode, version }: ProbeResult & { readonly peer: Peer },
 ): Promise<ProbeResult> {
   const words = ['mntr', 'conf', 'isro'].map((word) => host.ask(peer, word).catch(() => ''));
   const [mntr = '', conf = '', isro] = await Promise.all(words);
@@ -133,8 +133,11 @@ async function askStandardWords(
   const hasMismatch = field(mntr, 'zk_quoll_membership_mismatch') === '1';
   const isRemoved = field(mntr, 'zk_quoll_removed_voter') === '1';
   const conditions: Condition[] = isRemoved ? [{ code: 'removed-voter' }] : [];
+  // ZooKeeper's `zk_uptime` restarts with each election.
+  const uptimeMs = version?.includes('quoll') ? Number(field(mntr, 'zk_uptime')) : 0;
   return {
     membership,
+    uptimeMs: uptimeMs || undefined,
     id: membership === undefined ? undefined : Number(field(conf, 'serverId')),
     usedBytes: Number(field(conf, 'dataDirSize')) + logBytes || undefined,
     service: olderService(mode, { refusesWrites }, hasMismatch, conditions),

@@ -9,7 +9,7 @@ import { failureTolerance } from '../../admin/health/tolerance.ts';
 import type { EnsembleStatus } from '../../admin/status.ts';
 import { Quorums } from '../../paxos/quorum.ts';
 import { pollEnsemble } from './poll.ts';
-import { reportOf } from './report.ts';
+import { reportOf, reportText } from './report.ts';
 
 const LINES = [1, 2, 3].map((id) => `server.${id}=zk${id}:2888:3888:participant`).join('\n');
 
@@ -28,7 +28,7 @@ const ARCHIVE = {
 };
 
 /** Surveys a mock ensemble through server 2. Server 1 leads. `faults` is by server. */
-async function check(
+async function survey(
   faults: string[],
   { version = STATUS.version, words = ['hlth'], isReleased = false } = {},
 ) {
@@ -43,7 +43,8 @@ async function check(
       return `Zookeeper version: ${version}\nZxid: ${zxid}\nMode: ${id === 1 ? 'leader' : 'follower'}\n`;
     if (!words.includes(word)) return 'not in the whitelist';
     if (word === 'mntr' && fault === 'removed') return 'zk_quoll_removed_voter\t1\n';
-    if (word === 'mntr') return `zk_quoll_writes_refused\t${Number(fault === 'full')}\n`;
+    if (word === 'mntr')
+      return `zk_uptime\t5000\nzk_quoll_writes_refused\t${Number(fault === 'full')}\n`;
     const followers = [2, 3].map((id) => ({
       id,
       role: 'voter',
@@ -91,9 +92,13 @@ async function check(
   };
   const readConfig = async () => ({ text: LINES, sessionId: 2n << 56n });
   const closesAtOnce = async () => faults.includes('crowded');
-  const report = reportOf(
+  return reportOf(
     await pollEnsemble({ ask, readConfig, closesAtOnce }, [{ host: 'zk2', port: 2181 }]),
   );
+}
+
+async function check(...args: Parameters<typeof survey>) {
+  const report = await survey(...args);
   return [report.status, report.failuresTolerated, ...report.findings.map(({ code }) => code)];
 }
 
@@ -225,6 +230,42 @@ it.each([STATUS.version, '3.9.5-abc'])(
     expect(found.slice(0, 4)).toEqual(['degraded', null, 'not-checked', 'not-checked']);
   },
 );
+
+it("shows each server's uptime, but not the time since ZooKeeper's last election", async () => {
+  const uptimes = async (...args: Parameters<typeof survey>) =>
+    (await survey(...args)).members.map(({ uptimeMs }) => uptimeMs);
+  expect(await uptimes(['', '', 'down'])).toEqual([7_200_000, 7_200_000, null]);
+  expect(await uptimes([], { words: ['mntr'] })).toContain(5_000);
+  expect(await uptimes([], { version: '3.9.5-abc', words: ['mntr'] })).toEqual([null, null, null]);
+  expect(reportText(await survey([]), false)).toMatch(/history +uptime\n1 .* 25h +2h\n/);
+});
+
+it("says in the verdict's line whose reports are missing, and how to get them", async () => {
+  const verdict = async (...args: Parameters<typeof survey>) =>
+    reportText(await survey(...args), false).match(/^(healthy|degraded): .*/m)?.[0];
+  const healthy = 'healthy: the ensemble survives 1 more voter failure';
+  expect(await verdict([])).toBe(healthy);
+  expect(await verdict([], { version: '3.9.5-abc', words: [] })).toBe(healthy);
+  expect(await verdict(['', '', 'down'])).not.toContain('incomplete');
+  expect(await verdict([], { words: ['mntr'] })).toMatch(
+    /^healthy: .* \(incomplete: no report from servers 1, 2, 3; .*hlth to 4lw.commands.whitelist\)$/,
+  );
+  expect(await verdict(['', '', 'firewalled'])).toMatch(
+    /^healthy: .* \(incomplete: no answer from server 3; .* --server\)$/,
+  );
+});
+
+it('calls a standalone server healthy without a reservation', async () => {
+  const ask = async (_: unknown, word: string) =>
+    word === 'srvr'
+      ? `Zookeeper version: ${STATUS.version}\nMode: standalone\n`
+      : healthText(STATUS);
+  const report = reportOf(await pollEnsemble({ ask }, [{ host: 'zk', port: 2181 }]));
+  expect(reportText(report, false)).toContain(
+    '\nhealthy: the standalone server is serving requests\n',
+  );
+  expect(report.failuresTolerated).toBe(0);
+});
 
 it('finds a removed voter without hlth', async () => {
   expect(await check(['', '', 'removed'], { words: ['mntr'] })).toContain('removed-voter');

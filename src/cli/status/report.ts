@@ -1,6 +1,7 @@
 import { type Assessment, assess } from '../../admin/health/assess.ts';
 import { type EnsemblePoll, shortVersion } from '../../admin/health/facts.ts';
 import { type FeatureLevel, featureLevelOf } from '../../admin/health/feature-level.ts';
+import { missingReportsText } from '../../admin/health/missing-reports.ts';
 import { addressText } from '../../base/format.ts';
 import { printable } from '../../base/printable.ts';
 import { bytesText, columns, paint } from '../terminal.ts';
@@ -14,6 +15,18 @@ const COLOURS = {
   note: 'cyan',
 } as const;
 
+const HEADINGS = [
+  'server',
+  'address',
+  'role',
+  'lag',
+  'version',
+  'disk used',
+  'disk free',
+  'history',
+  'uptime',
+];
+
 const AGE_UNITS = [
   ['d', 86_400_000],
   ['h', 3_600_000],
@@ -22,6 +35,8 @@ const AGE_UNITS = [
 
 /** The output of `quoll status --json`. Null means unknown. */
 export interface StatusReport extends Assessment {
+  /** Whose reports the verdict lacks, and how to get them. Null if it lacks none. */
+  readonly incomplete: string | null;
   readonly members: readonly {
     readonly id: number | null;
     readonly address: string | null;
@@ -32,6 +47,7 @@ export interface StatusReport extends Assessment {
     readonly diskFreeBytes: number | null;
     /** How far back `quoll undo` can go with this server's files. */
     readonly historyMs: number | null;
+    readonly uptimeMs: number | null;
   }[];
   readonly featureLevel: FeatureLevel | null;
   /** Null if no server archives. */
@@ -53,10 +69,12 @@ export function reportOf(poll: EnsemblePoll): StatusReport {
     diskUsedBytes: member.usedBytes ?? null,
     diskFreeBytes: member.health?.volume?.freeBytes ?? null,
     historyMs: member.health?.historyMs ?? null,
+    uptimeMs: member.uptimeMs ?? null,
   }));
   const { stopVerdict: _, ...assessment } = assess(poll);
   return {
     ...assessment,
+    incomplete: missingReportsText(poll),
     members,
     archive: archiveOf(poll),
     featureLevel: featureLevelOf(poll.members),
@@ -94,11 +112,10 @@ function ageText(ms: number): string {
 }
 
 export function reportText(report: StatusReport, colours: boolean): string {
-  const head = ['server', 'address', 'role', 'lag', 'version', 'disk used', 'disk free', 'history'];
-  const rows = report.members.map(({ id, address, role, lag, version, historyMs, ...disk }) => [
+  const rows = report.members.map(({ id, address, role, lag, version, ...figures }) => [
     ...[id, address, role, lag, version].map((cell) => printable(`${cell ?? '-'}`)),
-    ...[disk.diskUsedBytes, disk.diskFreeBytes].map((n) => (n === null ? '-' : bytesText(n))),
-    historyMs === null ? '-' : ageText(historyMs),
+    ...[figures.diskUsedBytes, figures.diskFreeBytes].map((n) => (n === null ? '-' : bytesText(n))),
+    ...[figures.historyMs, figures.uptimeMs].map((ms) => (ms === null ? '-' : ageText(ms))),
   ]);
   const findings = report.findings.map(
     ({ code, reason = code, severity, message, advice }) =>
@@ -108,5 +125,6 @@ export function reportText(report: StatusReport, colours: boolean): string {
   const level = report.featureLevel
     ? `feature level: ${printable(`${report.featureLevel.level}`)}\n`
     : '';
-  return `${columns([head, ...rows])}\n${status}: ${report.summary}\n${archiveLine(report)}${level}${findings.join('')}`;
+  const gap = report.incomplete === null ? '' : ` (incomplete: ${printable(report.incomplete)})`;
+  return `${columns([HEADINGS, ...rows])}\n${status}: ${report.summary}${gap}\n${archiveLine(report)}${level}${findings.join('')}`;
 }

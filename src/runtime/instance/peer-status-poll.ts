@@ -196,6 +196,7 @@ function memberOf({
       ...reported,
       mode: health.mode,
       version: health.version,
+      uptimeMs: health.uptimeMs,
       health: { ...health, service },
     };
   const role = quorum.voters.some((voter) => voter.id === id) ? 'follower' : 'observer';
