@@ -4,7 +4,7 @@
  * Three voters. The volume of voter 0 is copied at any moment, and restored at any later one. Up
  * to WITNESSES peers remember something of the time between.
  *
- * The assumptions are those that docs/guarantees.md lists under the same names:
+ * The assumptions are those that docs/internals/assumptions.md lists under the same names:
  *
  *   A_PEER_REMEMBERS    The voter takes part in a quorum only if a peer that was reachable at its
  *                       start, or that it has met since, knows more than the old volume.

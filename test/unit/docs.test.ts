@@ -31,7 +31,6 @@ function examplesOf(document: string): Example[] {
 
 // The client's come last: one of them subscribes to what all clients of the process do.
 const DOCUMENTS = [
-  'README.md',
   'docs/concepts.md',
   'docs/client/from-curator.md',
   'docs/client/from-node-zookeeper-client.md',

@@ -45,15 +45,15 @@ it('each function that a model names exists', () => {
   expect(functions.filter((name) => !isDefined(name))).toEqual([]);
 });
 
-it('the README lists each rule, and the guarantees each assumption about a rollback', () => {
-  const [spec, guarantees] = ['spec/README.md', 'docs/guarantees.md'].map((path) =>
+it('the README lists each rule, and the internals each assumption about a rollback', () => {
+  const [spec, internals] = ['spec/README.md', 'docs/internals/assumptions.md'].map((path) =>
     readFileSync(path, 'utf8'),
   );
   const rowsIn = (text: string): string[] =>
     [...text.matchAll(/^\| `([A-Z_]+)` \|/gm)].map(([, name]) => name);
   const header = readFileSync('spec/rollback.pml', 'utf8').matchAll(/^ \* {3}([A-Z_]+) /gm);
   const assumptions = [...header].map(([, name]) => name);
-  expect(rowsIn(guarantees).toSorted()).toEqual(assumptions.toSorted());
+  expect(rowsIn(internals).toSorted()).toEqual(assumptions.toSorted());
   const names = [...MODELS.flatMap(({ rules }) => rules), ...assumptions, 'ONE_STALE_RECORD'];
   expect(new Set(rowsIn(spec))).toEqual(new Set(names));
 });
