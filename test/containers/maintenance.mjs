@@ -10,11 +10,12 @@ import { buildReleasedDeb } from '../lib/packages.mjs';
 import { onServer, onWorkstation, SERVERS, workDirectory } from './machines.mjs';
 import { podman, scratch, until } from './podman.mjs';
 
-const [ARCHIVE, BACKUP, RECOVERY, SECURITY, UPGRADE] = [
+const [ARCHIVE, BACKUP, RECOVERY, SECURITY, UNDO, UPGRADE] = [
   'archive',
   'backup',
   'recovery',
   'security',
+  'undo',
   'upgrade',
 ].map((name) => `docs/operating/${name}.md`);
 const FILE = '/etc/quoll/zoo.cfg';
@@ -138,11 +139,11 @@ export const procedures = {
 
   async 'an undo brings a deleted znode back'() {
     await asApp('zk1', (zk) => zk.delete('/app'));
-    const log = () => onServer('zk1', commandOf(BACKUP, /^quoll log .*--path/));
+    const log = () => onServer('zk1', commandOf(UNDO, /^quoll log .*--path/));
     const [, zxid] = await until('it is logged', async () =>
       /(0x\w+) \w+ delete \/app/.exec(await log()),
     );
-    const undo = commandOf(BACKUP, /^quoll undo \/app/).replace(
+    const undo = commandOf(UNDO, /^quoll undo \/app/).replace(
       /0x\w+/,
       `0x${(BigInt(zxid) - 1n).toString(16)}`,
     );

@@ -107,7 +107,7 @@ export const CLIENTS: Entries = {
     ],
     clients: 'They get `NoNode`, or the wrong data.',
     causes: 'A command or an application has used the wrong path or ensemble.',
-    see: ['docs/operating/backup.md#undo-an-accidental-delete'],
+    see: ['docs/operating/undo.md'],
   } satisfies OwnEntry,
   'client-ahead': {
     severity: 'warning',

@@ -96,7 +96,7 @@ export const DISKS: Entries = {
     clients: UNAFFECTED,
     causes: 'The default size or the free space is too small.',
     logs: ['the history for undo is shorter than a day'],
-    see: ['docs/operating/disk-faults.md#history-for-undo'],
+    see: ['docs/operating/undo.md#how-far-back-can-i-go'],
   },
   'snapshot-failed': {
     steps: [SEE_DISK_FULL],
