@@ -3,7 +3,7 @@ import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSy
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { findChanges } from '../../tools/ci/changes.mjs';
+import { findChanges, listFiles } from '../../tools/ci/changes.mjs';
 import { parseJobs } from '../../tools/ci/job-list.mjs';
 import { planQuickCheck } from '../../tools/ci/quick-plan.mjs';
 import { RULES } from '../../tools/ci/quick-rules.mjs';
@@ -86,6 +86,20 @@ describe('the quick check', () => {
     expect(filesOf(planned, 'tests/folders')).toEqual(['src/server/b.test.ts']);
     expect(namesOf(planned.uninstalled)).toBe('differential/standalone');
     expect(plan(['src/server/a.ts'], true).jobs.at(-1).name).toBe('differential/standalone');
+  });
+
+  it('names only test files that Vitest then runs, whichever project has them', () => {
+    const files = listFiles('.').filter(existsSync);
+    const read = (path) => readFileSync(path, 'utf8');
+    const paths = ['src/runtime/x.ts', 'src/state/x.ts'];
+    const planned = planQuickCheck({ paths, files, read, ciJobs, isInstalled: false });
+    const { command } = planned.jobs.find(({ name }) => name === 'tests/folders');
+    const words = command.replaceAll("'", '').split(/ +/).slice(2);
+    const list = ['node_modules/vitest/vitest.mjs', 'list', '--filesOnly', ...words];
+    const selected = execFileSync(process.execPath, list, { encoding: 'utf8' });
+    const named = filesOf(planned, 'tests/folders');
+    expect(named).toContain('src/runtime/honoured-keys.test.ts');
+    expect(named.filter((path) => !selected.includes(path))).toEqual([]);
   });
 
   it('runs the tests that import a deleted file, and does not lint it', () => {

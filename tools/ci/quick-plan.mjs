@@ -6,9 +6,6 @@ import { FALLBACK, FEW_SEEDS, NODE_ONLY, RULES } from './quick-rules.mjs';
 const TEST = /\.test\.(ts|mjs)$/;
 const LINTED = /\.(tsx?|[mc]?js|jsonc?|css)$/;
 const TYPED = /^src\/.*\.tsx?$|tsconfig.*\.json$|^package(-lock)?\.json$/;
-/** The faster projects. A test that is near a change runs in whichever project has it. */
-const UNIT_PROJECTS =
-  '--project pure --project smoke --project simulated --project real --project mocking';
 /** With more files than this, a command line is hard to read, and checking all costs little more. */
 const LINTED_FILES_MAX = 100;
 
@@ -21,10 +18,10 @@ function check(name, kind, command) {
   return { name, seconds: 0, kind, command };
 }
 
-function vitest(name, tests, projects = '') {
+function vitest(name, tests) {
   if (tests.length === 0) return [];
   // Without --bail, a failure would be reported only at the end, which the time limit may prevent.
-  const command = `vitest run --bail 1 --passWithNoTests ${projects} ${tests.map(quoted).join(' ')}`;
+  const command = `vitest run --bail 1 ${tests.map(quoted).join(' ')}`;
   return [check(name, 'busy', command)];
 }
 
@@ -104,8 +101,8 @@ export function planQuickCheck({ paths, files, read, ciJobs, isInstalled }) {
     paths.some((path) => TYPED.test(path)) ? check('types', 'waits', 'npm run typecheck') : [],
     linted.length > 0 ? check('lint', 'waits', lint) : [],
     vitest('tests/near', near),
-    vitest('tests/repository', repository, UNIT_PROJECTS),
-    vitest('tests/folders', folders, UNIT_PROJECTS),
+    vitest('tests/repository', repository),
+    vitest('tests/folders', folders),
     // At a low priority, they would not end in time.
     suites.map((job) => (job.kind === 'cpu' ? { ...job, kind: 'waits' } : job)),
   ].flat();
