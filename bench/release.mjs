@@ -30,7 +30,9 @@ const BASELINES = {
   'writes-64x1': 'cd1e077',
   'multis-64x4': 'e47a573',
   fanout: 'e47a573',
+  'fanout-first': '0898fb50',
   wide: 'f2a0e274',
+  'wide-first': '0898fb50',
 };
 /**
  * Known efficiencies below 1 against a baseline. The limit is multiplied by them, and such a case
@@ -42,13 +44,23 @@ const ACCEPTED = {
   'writes-64x1': { efficiency: 0.92, since: '5398134a' },
 };
 const USUAL = Object.keys(BASELINES);
-const CASES = casesFor(1).filter(({ kind }) => kind === 'load' || kind === 'burst');
+/**
+ * A burst has two cases. NAME-first is a server's first burst at full size, which also pays for
+ * V8's compiler. NAME is the cheaper of two, because either can meet a full collection of its
+ * set-up's garbage. That doubles the cost of `wide`, and depends on the size of the build's heap.
+ */
+const CASES = casesFor(1).flatMap((one) => {
+  if (one.kind !== 'burst') return one.kind === 'load' ? [one] : [];
+  return [
+    { ...one, shape: one.name, bursts: 2 },
+    { ...one, shape: one.name, bursts: 1, name: `${one.name}-first` },
+  ];
+});
 /**
  * The median of nine rounds varies by about as much as the limit allows. A case that misses it gets
  * this many times the rounds, and all of them count.
  */
 const DOUBTFUL_ROUNDS_FACTOR = 4;
-const BURSTS_PER_ROUND = 2;
 const SLICE_SECONDS = 0.25;
 const SLICE_WARM_UP_SECONDS = 0.05;
 const USAGE = `npm run bench:release -- [options]
@@ -100,20 +112,16 @@ function commitOf(name) {
   }
 }
 
-/**
- * Each server's CPU time for its cheapest burst, in ms. The first burst also pays for V8's compiler.
- * Any burst can meet a full collection of its set-up's garbage, which doubles the cost of `wide`,
- * and whether it does depends on the size of the build's heap.
- */
+/** Each server's CPU time for the cheapest of the case's bursts, in ms. */
 async function measureBursts(generator, servers, testCase) {
   const bench = {
     // The samples are keyed by name, and all of these servers have the same.
     servers: servers.map((server, i) => Object.create(server, { name: { value: `build ${i}` } })),
     generator,
-    options: { scale: 1, longRounds: BURSTS_PER_ROUND },
+    options: { scale: 1, longRounds: testCase.bursts },
     progress() {},
   };
-  const [{ details }] = await measureBurst(bench, testCase);
+  const [{ details }] = await measureBurst(bench, { ...testCase, name: testCase.shape });
   return Object.values(details).map((bursts) => Math.min(...bursts.map((one) => one.threadsMs)));
 }
 
