@@ -1,5 +1,5 @@
 // Compares this build with the latest release and ZooKeeper under faults. See test/slow/README.md.
-import { readFileSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { projectRoot, releasedCommit } from '../test/lib/builds.mjs';
@@ -10,24 +10,30 @@ import { requireLts } from './lib/lts.mjs';
 import { describeHardware, machineFacts, waitUntilIdle } from './lib/machine.mjs';
 import { BACKLOG_BASELINE, differencesOf, THIS_BUILD } from './slow/faults.mjs';
 import { identityOf, setupOf, titleOf } from './slow/identity.mjs';
-import { describeDifference, tableOf, withTable } from './slow/report.mjs';
+import { PUBLISHED } from './slow/published.mjs';
+import { describeDifference, tableOf, verdictOf, withTable } from './slow/report.mjs';
 import { complete } from './slow/schedule.mjs';
 import { Store } from './slow/store.mjs';
 
 const BUILDS = `${THIS_BUILD},released,${BACKLOG_BASELINE},zookeeper-3.10.0`;
+const DIRECTORY = '.tmp/bench/slow';
 const USAGE = `node bench/slow.mjs [options] [SCENARIO...]
 
 Runs each scenario at least three times on this build and once on the others, counting stored runs.
-Exits with 1 after a fault, or if a scenario could not be run. A name may end in *.
+Writes each scenario's verdict to ${DIRECTORY}/verdicts as soon as it is decided.
+Exits with 1 after a fault, or if a scenario could not be run. A name may end in *, and '*' is all.
+Without a name, it runs the published scenarios.
 
-  --markdown FILE  write the table into FILE; needs all scenarios and builds, and the Node.js LTS
+  --markdown FILE  write the table into FILE; needs the default scenarios and builds, and the Node.js LTS
   --builds LIST    default: ${BUILDS}
   --again LIST     first discard the stored runs of these builds, for the chosen scenarios
   --at-once N      scenarios at the same time (default: 3)
   --logs           keep the logs of every run
   --busy           run on a busy machine; such runs are stored apart, and never published
 
-Scenarios: ${SCENARIOS.map(({ name }) => name).join(' ')}
+Published: ${PUBLISHED.map(({ name }) => name).join(' ')}
+
+All: ${SCENARIOS.map(({ name }) => name).join(' ')}
 `;
 /** How long clients and servers may take to recover after a fault. */
 const LIMIT_MS = 40_000;
@@ -63,12 +69,12 @@ function readOptions() {
     throw new Error('--again must name some of --builds');
   if (values.markdown !== undefined) {
     if (positionals.length > 0 || values.builds !== BUILDS || values.busy)
-      throw new Error('--markdown needs all scenarios and builds, and an idle machine');
+      throw new Error('--markdown needs the default scenarios and builds, and an idle machine');
     requireLts();
     withTable(readFileSync(values.markdown, 'utf8'), '');
   }
   const named = [...new Set(positionals.flatMap(scenariosNamed))];
-  return { ...values, atOnce, builds, again, scenarios: named.length > 0 ? named : SCENARIOS };
+  return { ...values, atOnce, builds, again, scenarios: named.length > 0 ? named : PUBLISHED };
 }
 
 /** `measure` of test/slow, with reports of its progress. */
@@ -94,6 +100,17 @@ function measurer(options, identities) {
   };
 }
 
+/** Returns the function that writes a verdict. Those of earlier comparisons are removed first. */
+function verdictWriter({ scenarios, builds, busy }, store, machine) {
+  const directory = join(projectRoot, DIRECTORY, busy ? 'verdicts-busy' : 'verdicts');
+  const pathOf = ({ name }) => join(directory, `${name}.txt`);
+  mkdirSync(directory, { recursive: true });
+  for (const scenario of scenarios) rmSync(pathOf(scenario), { force: true });
+  const setup = `${builds.join(', ')} at ${machine.commit}`;
+  return (scenario, givenUp) =>
+    writeFileSync(pathOf(scenario), verdictOf(scenario, store.runsOf(scenario), givenUp, setup));
+}
+
 async function main() {
   const options = readOptions();
   if (options.help) return process.stdout.write(USAGE);
@@ -105,9 +122,14 @@ async function main() {
   await import('../test/lib/faults/private-network.mjs');
   const machine = machineFacts(true);
   const setup = { ...setupOf(machine), atOnce, busy, limitMs: LIMIT_MS };
-  const store = new Store(join(projectRoot, '.tmp/bench/slow'), setup, identities);
+  const store = new Store(join(projectRoot, DIRECTORY), setup, identities);
   for (const build of options.again) for (const one of scenarios) store.discard(one, build);
-  const givenUp = await complete({ ...options, store, measure: measurer(options, identities) });
+  const givenUp = await complete({
+    ...options,
+    store,
+    measure: measurer(options, identities),
+    onEnd: verdictWriter(options, store, machine),
+  });
 
   const measured = scenarios.map((scenario) => ({ scenario, runs: store.runsOf(scenario) }));
   const table = tableOf(measured, builds.map(titleOf), describeHardware(machine));

@@ -1,4 +1,4 @@
-// Measures every figure of the README and the manual, and writes them there. See ../README.md.
+// Measures figures of the README and the manual, and writes them there. See ../README.md.
 import { createHash } from 'node:crypto';
 import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -8,18 +8,18 @@ import { quollBinary } from '../../test/lib/commands.mjs';
 import { LTS, requireLts } from '../lib/lts.mjs';
 import { busyness, describeHardware, machineFacts } from '../lib/machine.mjs';
 import { measure } from './measure.mjs';
-import { fill, PAGES, sectionsOf } from './pages.mjs';
-import { PARTS, TIMED_PARTS } from './parts.mjs';
-import { TABLES, tableText } from './tables.mjs';
+import { fill, PAGES, README_PARTS, sectionsOf, whyNotWritten } from './pages.mjs';
+import { PARTS } from './parts.mjs';
+import { sourcesOf, TABLES, tableText } from './tables.mjs';
 
 const USAGE = `npm run bench:manual -- [options] [PART...]
 
-Measures the named parts, or else the timed ones that have no saved result for this build. Prints the
-tables, and writes them into ${PAGES.join(', ')} once every timed part
-has a result. applications, application-bytes, large-clickhouse, archive-requests and sites run only
-when they are named. Their tables are written at once; the first two share one.
+Measures the named parts, or else those of the README's rows that have no saved result for this
+build: ${README_PARTS.join(', ')}. Writes each table whose parts all have a result
+into ${PAGES.join(', ')}.
 Needs Node.js ${LTS}, except with --smoke.
 
+  --all     every part that has no saved result for this build
   --write   measure nothing, and use the saved results even if their builds differ
   --fresh   discard the saved results first
   --smoke   tiny sizes, to see that the parts work; writes no page
@@ -33,7 +33,7 @@ ${Object.entries(PARTS)
 const flag = { type: 'boolean', default: false };
 const { values: options, positionals: named } = parseArgs({
   allowPositionals: true,
-  options: { write: flag, fresh: flag, smoke: flag, help: flag },
+  options: { all: flag, write: flag, fresh: flag, smoke: flag, help: flag },
 });
 const directory = join(projectRoot, '.tmp/bench', options.smoke ? 'manual-smoke' : 'manual');
 const resultFile = (name) => join(directory, `${name}.json`);
@@ -55,7 +55,7 @@ function chooseParts({ build, machine }) {
   const isCurrent = (name) =>
     saved[name]?.build === build &&
     describeHardware(saved[name].machine) === describeHardware(machine);
-  return TIMED_PARTS.filter((name) => !isCurrent(name));
+  return (options.all ? Object.keys(PARTS) : README_PARTS).filter((name) => !isCurrent(name));
 }
 
 /** A part that fails costs its own rows, not the run. */
@@ -74,17 +74,15 @@ async function measurePart(name, setup) {
 }
 
 function publish(results) {
-  const tables = Object.values(TABLES).map((table) => tableText(table, results));
-  process.stdout.write(`${tables.join('\n\n')}\n`);
-  const timed = TIMED_PARTS.filter((name) => name in results);
-  if (new Set(timed.map((name) => results[name].build)).size > 1)
-    note('Warning: the results are from several builds.');
-  const missing = TIMED_PARTS.filter((name) => !(name in results));
-  if (missing.length > 0) {
-    note(`The timed tables were not written. Parts without a result: ${missing.join(' ')}`);
-    if (named.length === 0) process.exitCode = 1;
+  for (const [name, table] of Object.entries(TABLES)) {
+    if (!sourcesOf(table).some((source) => source.split('/')[0] in results)) continue;
+    process.stdout.write(`${tableText(table, results)}\n\n`);
+    const reason = whyNotWritten(table, results);
+    if (reason !== null && !options.smoke) note(`The table ${name} is not written: ${reason}.`);
   }
   if (options.smoke) return;
+  if (new Set(Object.values(results).map(({ build }) => build)).size > 1)
+    note('Warning: the results are from several builds.');
   const sections = sectionsOf(results);
   for (const page of PAGES) {
     const path = join(projectRoot, page);

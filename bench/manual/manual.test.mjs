@@ -3,16 +3,16 @@ import { expect, test } from 'vitest';
 import { LTS } from '../lib/lts.mjs';
 import { machineFacts } from '../lib/machine.mjs';
 import { parseFigures } from './measure.mjs';
-import { fill, PAGES, SECTIONS, sectionsOf } from './pages.mjs';
-import { PARTS, TIMED_PARTS } from './parts.mjs';
+import { fill, PAGES, README_PARTS, SECTIONS, sectionsOf } from './pages.mjs';
+import { PARTS } from './parts.mjs';
 import { figuresOf, sourcesOf, TABLES, tableText } from './tables.mjs';
 
 const read = (path) => readFileSync(new URL(`../../${path}`, import.meta.url), 'utf8');
 const published = PAGES.map(read).join('');
 const { version } = JSON.parse(read('package.json'));
 const machine = { ...machineFacts(false), node: `v${LTS}.0.0` };
-const timed = Object.fromEntries(TIMED_PARTS.map((name) => [name, resultOf('other', '', {})]));
-timed.memory = resultOf('memory.heap', 'MiB', { zookeeper: [832] });
+const all = Object.fromEntries(Object.keys(PARTS).map((name) => [name, resultOf('other', '', {})]));
+all.memory = resultOf('memory.heap', 'MiB', { zookeeper: [832] });
 
 function resultOf(name, unit, samples) {
   return { version: '1', machine, figures: { [name]: { name, unit, samples } } };
@@ -103,44 +103,43 @@ test('the rows of one server, with and without TLS or SHA, come from one run', (
 });
 
 test.each([true, false])('the table says if the CPU lacks SHA instructions: %s', (hasShaNi) => {
-  const loads = { ...timed.loads, machine: { ...machine, hasShaNi } };
-  expect(sectionsOf({ ...timed, loads }).standalone.includes('has no SHA')).toBe(!hasShaNi);
+  const loads = { ...all.loads, machine: { ...machine, hasShaNi } };
+  expect(sectionsOf({ ...all, loads }).standalone.includes('has no SHA')).toBe(!hasShaNi);
 });
 
-test('results of two machines or versions are not mixed', () => {
-  for (const change of [{ version: '2' }, { machine: { ...machine, cpu: 'another' } }])
-    expect(() => sectionsOf({ ...timed, bursts: { ...timed.bursts, ...change } })).toThrow(
-      'several setups',
-    );
+test('results of two machines or versions are not mixed in one table', () => {
+  for (const change of [{ version: '2' }, { machine: { ...machine, cpu: 'another' } }]) {
+    const written = sectionsOf({ ...all, bursts: { ...all.bursts, ...change } });
+    expect(SECTIONS.filter((name) => !(name in written))).toEqual(['bursts']);
+  }
 });
 
 test('a result from another Node.js than the LTS is not published', () => {
-  const bursts = { ...timed.bursts, machine: { ...machine, node: 'v20.19.0' } };
-  expect(() => sectionsOf({ ...timed, bursts })).toThrow('the result of bursts is from v20.19.0');
+  const bursts = { ...all.bursts, machine: { ...machine, node: 'v20.19.0' } };
+  expect(() => sectionsOf({ ...all, bursts })).toThrow('the result of bursts is from v20.19.0');
 });
 
-test('the timed tables are replaced together, and those of a separate part by themselves', () => {
-  const counted = { 'archive-requests': { ...timed.bursts, version: '0' } };
-  const ofSites = ['sitesHeadline', 'roundTrips', 'sites'];
-  const separate = [
-    ...ofSites,
-    'requests',
-    'applications',
-    'applicationsMethod',
-    'largeClickHouse',
-  ];
-  expect(Object.keys(sectionsOf(timed))).toEqual(
-    SECTIONS.filter((name) => !separate.includes(name)),
+test("the README's parts replace its tables, and leave those of other parts", () => {
+  const results = Object.fromEntries(README_PARTS.map((name) => [name, all[name]]));
+  expect(Object.keys(sectionsOf(results)).join(' ')).toBe(
+    'notation method headline ensemble everyday sitesHeadline roundTrips sites',
   );
-  expect(Object.keys(sectionsOf({ sites: timed.bursts }))).toEqual(ofSites);
-  expect(sectionsOf({ loads: timed.loads, ...counted })).toEqual({
-    requests: expect.stringMatching(/\n\nCounted with Quoll 0\.$/),
-  });
-  expect(sectionsOf({ ...timed, ...counted }).machine).toContain('Measured with Quoll 1 ');
+});
+
+test('each table names the version of its own results', () => {
+  const sections = sectionsOf({ ...all, 'archive-requests': { ...all.bursts, version: '0' } });
+  for (const name of Object.keys(TABLES))
+    expect(sections[name]).toMatch(name === 'requests' ? /with Quoll 0\.$/ : /with Quoll 1[ .]/);
+});
+
+test('each published table names its version', () => {
+  const blocks = [...published.matchAll(/<!-- bench:(\w+) -->(.*?)<!-- \/bench -->/gs)];
+  const unnamed = blocks.filter(([, name, text]) => name in TABLES && !/with Quoll \d/.test(text));
+  expect(unnamed.map(([, name]) => name)).toEqual([]);
 });
 
 test('the heap that the run has found stands beside the figures for memory', () => {
-  const { headline, size, method } = sectionsOf(timed);
+  const { headline, size, method } = sectionsOf(all);
   for (const text of [headline, size]) expect(text).toContain('(832 MiB)');
   expect(method).toContain('-Xmx832m');
 });

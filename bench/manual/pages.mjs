@@ -1,44 +1,44 @@
 // What stands between the markers of the README and the manual.
 import { requireLts } from '../lib/lts.mjs';
 import { describeHardware } from '../lib/machine.mjs';
-import { TIMED_PARTS } from './parts.mjs';
-import { PEERS, sourcesOf, TABLES, tableText } from './tables.mjs';
+import { sourcesOf, TABLES, tableText } from './tables.mjs';
 import { APPLICATIONS_METHOD, TEXTS } from './texts.mjs';
 
 export const PAGES = ['README.md', 'docs/benchmarks.md', 'bench/results.md'];
-export const SECTIONS = [
-  'machine',
-  ...Object.keys(TEXTS),
-  ...Object.keys(TABLES),
-  'applicationsMethod',
-];
+export const SECTIONS = [...Object.keys(TEXTS), ...Object.keys(TABLES), 'applicationsMethod'];
 
-const partsOf = (table) => sourcesOf(table).map((source) => source.split('/')[0]);
+const distinct = (items) => [...new Set(items)];
+const partsIn = (sources) => distinct(sources.map((source) => source.split('/')[0]));
 
-function machineText(results) {
-  const setups = TIMED_PARTS.map((name) => {
-    const { version, machine } = results[name];
-    requireLts(machine.node, `the result of ${name} is from`);
-    return `Quoll ${version} and ${PEERS.zookeeper} on ${describeHardware(machine)}`;
-  });
-  const distinct = [...new Set(setups)];
-  if (distinct.length > 1)
-    throw new Error(`the results are from several setups; use --fresh:\n${distinct.join('\n')}`);
-  return `Measured with ${distinct[0]}. A table that was measured separately says so below it.`;
+/** The parts behind the README's rows, which every release measures. */
+export const README_PARTS = partsIn([TABLES.headline, TABLES.sitesHeadline].flatMap(sourcesOf));
+
+/** Why the results cannot replace the table, or null if they can. */
+export function whyNotWritten(table, results) {
+  const missing = partsIn(sourcesOf(table)).filter((part) => !(part in results));
+  if (missing.length > 0) return `no result for ${missing.join(', ')}`;
+  const parts = partsIn(Object.values(table.rows));
+  const setups = distinct(parts.map((part) => setupText(results[part])));
+  return setups.length > 1 ? `${parts.join(', ')} are from several versions or machines` : null;
 }
 
-/**
- * The text of each marker that the results can replace. The timed tables share one line about the
- * machine, so they are replaced all together or not at all.
- */
+const setupText = ({ version, machine }) => `Quoll ${version} on ${describeHardware(machine)}`;
+
+function sectionOf(table, results) {
+  const result = results[partsIn(sourcesOf(table))[0]];
+  const setup = table.namesOnlyVersion ? `Quoll ${result.version}` : setupText(result);
+  const note = `${table.note?.(results) ?? ''} Measured with ${setup}.`;
+  return `${tableText(table, results)}\n\n${note.trimStart()}`;
+}
+
+/** The text of each marker that the results can replace. */
 export function sectionsOf(results) {
-  const hasTimed = TIMED_PARTS.every((name) => name in results);
-  const isReady = (part) => (TIMED_PARTS.includes(part) ? hasTimed : part in results);
-  const texts = hasTimed ? Object.entries({ machine: machineText, ...TEXTS }) : [];
+  for (const [part, { machine }] of Object.entries(results))
+    requireLts(machine.node, `the result of ${part} is from`);
+  const texts = 'memory' in results ? Object.entries(TEXTS) : [];
   const sections = Object.fromEntries(texts.map(([name, textOf]) => [name, textOf(results)]));
   for (const [name, table] of Object.entries(TABLES)) {
-    if (!partsOf(table).every(isReady)) continue;
-    sections[name] = `${tableText(table, results)}\n\n${table.note?.(results) ?? ''}`.trimEnd();
+    if (whyNotWritten(table, results) === null) sections[name] = sectionOf(table, results);
   }
   if ('applications' in sections) sections.applicationsMethod = APPLICATIONS_METHOD;
   return sections;

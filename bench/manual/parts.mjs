@@ -1,7 +1,5 @@
 // The commands behind the manual's figures. `args` has the sizes that the tables' titles state,
 // `smoke` replaces them with tiny ones, and `minutes` is the usual time on two cores.
-// A part that `isSeparate` runs only when it is named, and its tables say themselves which version
-// they describe.
 
 const cases = (names) => names.split(' ').flatMap((name) => ['--case', name]);
 const words = (text) => text.split(' ');
@@ -85,46 +83,29 @@ export const PARTS = {
     '--znodes 1000000 --runs 5',
     '--znodes 2000 --runs 1',
   ),
-  'archive-requests': {
-    ...script(30, 'archive.mjs requests', '--seconds 300', '--seconds 1'),
-    isSeparate: true,
-  },
-  applications: {
-    ...script(
-      13,
-      'applications.mjs --servers 3',
-      '--seconds 10 --rounds 3 --warm-up 30',
-      '--seconds 0.2 --warm-up 0.1 --scale 0.01',
-    ),
-    isSeparate: true,
-  },
-  'application-bytes': {
-    ...script(
-      10,
-      'application-bytes.mjs',
-      '--seconds 10',
-      '--seconds 0.1 --scale 0.01 --log-kb 1024',
-    ),
-    isSeparate: true,
-  },
-  'large-clickhouse': {
-    ...script(
-      4,
-      'large-clickhouse.mjs',
-      '--seconds 3 --rounds 3 --warm-up 6',
-      '--seconds 0.05 --rounds 1 --warm-up 0.05 --scale 0.1',
-    ),
-    isSeparate: true,
-  },
-  sites: {
-    ...script(
-      8,
-      `sites.mjs --round-trip ${ROUND_TRIP_MS}`,
-      '--samples 5 --failovers 3 --ensembles 7',
-      '--samples 1 --failovers 1 --ensembles 1',
-    ),
-    isSeparate: true,
-  },
+  'archive-requests': script(30, 'archive.mjs requests', '--seconds 300', '--seconds 1'),
+  applications: script(
+    13,
+    'applications.mjs --servers 3',
+    '--seconds 10 --rounds 3 --warm-up 30',
+    '--seconds 0.2 --warm-up 0.1 --scale 0.01',
+  ),
+  'application-bytes': script(
+    10,
+    'application-bytes.mjs',
+    '--seconds 10',
+    '--seconds 0.1 --scale 0.01 --log-kb 1024',
+  ),
+  'large-clickhouse': script(
+    4,
+    'large-clickhouse.mjs',
+    '--seconds 3 --rounds 3 --warm-up 6',
+    '--seconds 0.05 --rounds 1 --warm-up 0.05 --scale 0.1',
+  ),
+  sites: script(
+    8,
+    `sites.mjs --round-trip ${ROUND_TRIP_MS}`,
+    '--samples 5 --failovers 3 --ensembles 7',
+    '--samples 1 --failovers 1 --ensembles 1',
+  ),
 };
-
-export const TIMED_PARTS = Object.keys(PARTS).filter((name) => !PARTS[name].isSeparate);

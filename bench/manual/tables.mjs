@@ -2,15 +2,7 @@
 import { ZOOKEEPER_VERSION } from '../lib/servers.mjs';
 import { formatNumber, median } from '../lib/stats.mjs';
 import { ROUND_TRIP_MS } from './parts.mjs';
-import {
-  applicationsNote,
-  headlineNote,
-  heapNote,
-  largeClickHouseNote,
-  RANGE_MAX,
-  shaNote,
-  sitesNote,
-} from './texts.mjs';
+import { applicationsNote, headlineNote, heapNote, RANGE_MAX, shaNote } from './texts.mjs';
 
 export const PEERS = { quoll: 'Quoll', zookeeper: `ZooKeeper ${ZOOKEEPER_VERSION}` };
 const THREADS = { quoll: 'No I/O thread', threads: 'One I/O thread', zookeeper: PEERS.zookeeper };
@@ -19,12 +11,14 @@ const comparison = (rows) => ({ columns: PEERS, ratio: ['quoll', 'zookeeper'], r
 /**
  * `rows` maps a title to `PART/FIGURE`, and `note(results)` follows the table. `cellOf(figure,
  * column)` replaces the usual cells. The part `joined` adds the samples of its figure of the same
- * name to each row. See pages.mjs.
+ * name to each row. A last sentence names the version and, unless `namesOnlyVersion`, the hardware.
+ * See pages.mjs.
  */
 export const TABLES = {
   headline: {
     columns: PEERS,
     note: headlineNote,
+    namesOnlyVersion: true,
     rows: {
       'Latency of a single read': 'ensemble/reads-1x1',
       'Latency of a single write': 'ensemble/writes-1x1',
@@ -99,7 +93,7 @@ export const TABLES = {
   },
   largeClickHouse: {
     columns: THREADS,
-    note: largeClickHouseNote,
+    note: () => 'CPU time is in percent of a core.',
     rows: {
       'Large ClickHouse: the busiest thread of any server': 'large-clickhouse/busiest',
       'Large ClickHouse: all threads of all three servers': 'large-clickhouse/total',
@@ -161,6 +155,7 @@ export const TABLES = {
   },
   sitesHeadline: {
     columns: PEERS,
+    namesOnlyVersion: true,
     rows: {
       [`Latency of a write on a follower, with round trips of ${ROUND_TRIP_MS} ms between the servers`]:
         'sites/write-latency',
@@ -195,11 +190,10 @@ export const TABLES = {
       'The same: each write of 1 kB': 'sites/small-bytes',
       'The same: a write of 500 kB': 'sites/large-bytes',
     }),
-    note: sitesNote,
   },
   requests: {
     columns: { requests: 'Billed requests a day', dollars: 'Cost in 30 days' },
-    note: (results) => `Counted with Quoll ${results['archive-requests'].version}.`,
+    namesOnlyVersion: true,
     rows: {
       'One write a second': 'archive-requests/one write a second',
       Idle: 'archive-requests/idle',

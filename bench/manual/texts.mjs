@@ -31,7 +31,7 @@ export function applicationsNote(results) {
     ({ version, machine }) => `Quoll ${version} on ${describeHardware(machine)}`,
   );
   const other = counted === timed ? '' : ` Disk writes were counted with ${counted}.`;
-  return `CPU time is the servers' sum; disk writes are a standalone server's. Measured with ${timed}.${other}`;
+  return `CPU time is the servers' sum; disk writes are a standalone server's.${other}`;
 }
 
 export const APPLICATIONS_METHOD = bullets([
@@ -39,13 +39,7 @@ export const APPLICATIONS_METHOD = bullets([
   "**The applications' disk writes** (`application-bytes.mjs`) are counted over whole intervals between snapshots, for at least 10 s, with each system's default interval. Each mix gets a new standalone server, because members write their snapshots at different times. At a mix's own rate, an interval can take 20 minutes, so the mix runs without its reads and pauses. It runs one step at a time, so that steps do not share appends. The bytes are the block device's own count, between two calls of `sync`, so they include the file system's metadata. Where the average write to the log is below 64 KiB, Quoll's bytes include the [zeros in new segments](../docs/internals/server.md#preallocation-and-syncs).",
 ]);
 
-export const largeClickHouseNote = ({ 'large-clickhouse': { version, machine } }) =>
-  `CPU time is in percent of a core. Measured with Quoll ${version} on ${describeHardware(machine)}.`;
-
-export const sitesNote = ({ sites }) =>
-  `Both tables were measured with Quoll ${sites.version} on ${describeHardware(sites.machine)}.`;
-
-/** Each takes the results of all timed parts. */
+/** Each takes results that include the part `memory`. */
 export const TEXTS = {
   notation: () =>
     `Where a figure has several samples, the table shows their median. If they differ by more than ${percent(RANGE_MAX)} of the median, the lowest and the highest sample follow in parentheses. Compare rows only if they differ just in TLS or SHA.`,

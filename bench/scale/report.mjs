@@ -52,8 +52,8 @@ export function publishedRows(page) {
 }
 
 function rowOf(result) {
-  const { figures, failure, machine } = result;
-  const setup = `commit ${machine.commit} on ${describeHardware(machine)}.`;
+  const { figures, failure, machine, version } = result;
+  const setup = `Quoll ${version}, commit ${machine.commit} on ${describeHardware(machine)}.`;
   if (figures !== undefined) return { cells: COLUMNS.map(([, cell]) => cell(figures)), setup };
   return { cells: withoutFigures('**failed**'), setup, failure: failure.replace(/\s+/g, ' ') };
 }

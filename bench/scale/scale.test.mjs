@@ -111,11 +111,15 @@ describe('the report', () => {
     it('names its own setup for those rows alone', () => {
       const [step] = Object.keys(all.idle(1).steps);
       const machine = { commit: 'new' };
-      const lines = textOf({ ...key, row: 'idle', step, machine, figures }).split('\n');
+      const lines = textOf({ ...key, row: 'idle', step, machine, version: '9', figures }).split(
+        '\n',
+      );
       expect(lines.filter((text) => text.endsWith(' | 1 |'))).toEqual([
         '| Only the bystanders | Quoll | 1.5 s | 20 ms | 900 ms | 300 MB | 1 | 0 | – | – | 1 |',
       ]);
-      expect(lines.join('\n')).toMatch(/^- Setup 1: commit new on .*\n- Setup 2: commit (?!new)/m);
+      expect(lines.join('\n')).toMatch(
+        /^- Setup 1: Quoll 9, commit new on .*\n- Setup 2: Quoll [\d.]+, commit (?!new)/m,
+      );
     });
   });
 

@@ -1,7 +1,7 @@
-// The table of a comparison for bench/results.md, and its list of differences.
+// The table of a comparison for bench/results.md, its list of differences, and its verdicts.
 import { combine, isTime, RECORDS } from '../../test/slow/lib/records.mjs';
 import { median } from '../lib/stats.mjs';
-import { recordedSteps } from './faults.mjs';
+import { differencesOf, recordedSteps } from './faults.mjs';
 
 const START = '<!-- slow: written by node bench/slow.mjs --markdown -->';
 const END = '<!-- end of slow -->';
@@ -53,4 +53,16 @@ export function describeDifference(difference) {
   const clients = `${sessionSeconds} s sessions${isFaulty ? ' of the faulty server' : ''}`;
   const values = `${ours.join(', ')} against ${theirs.join(', ')} on ${build}`;
   return `${verdict} ${scenario} (${step.title}), ${clients}: ${record} ${values}`;
+}
+
+/** A line with the scenario's result and `setup`, then one for each difference and missing run. */
+export function verdictOf(scenario, runs, givenUp, setup) {
+  const differences = differencesOf(scenario, runs);
+  const hasFault = differences.some(({ isFault }) => isFault);
+  const result = hasFault ? 'FAULT' : givenUp.length > 0 ? 'NOT RUN' : 'passed';
+  const details = [
+    ...differences.map(describeDifference),
+    ...givenUp.map((one) => `NOT RUN ${one}`),
+  ];
+  return `${[`${result} ${scenario.name}: ${setup}`, ...details].join('\n  ')}\n`;
 }

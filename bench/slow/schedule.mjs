@@ -14,9 +14,10 @@ function batchesOf(scenarios, atOnce) {
 /**
  * Runs until `store` has all runs that the rule for a fault needs. Each is stored at once, so an
  * interrupted comparison continues where it stopped. `measure(scenarios, build)` is that of
- * test/slow. Returns the runs that were given up, as text.
+ * test/slow. `onEnd(scenario, givenUp)` is called once for each scenario, as soon as it needs no
+ * further run. Returns the runs that were given up, as text.
  */
-export async function complete({ scenarios, builds, atOnce, store, measure }) {
+export async function complete({ scenarios, builds, atOnce, store, measure, onEnd }) {
   const errors = new Map();
   const labelOf = (scenario, build) => `${scenario.name} on ${build}`;
   const isGivenUp = (label) => errors.get(label) >= ERRORS_MAX;
@@ -31,11 +32,21 @@ export async function complete({ scenarios, builds, atOnce, store, measure }) {
     errors.set(label, error ? (errors.get(label) ?? 0) + 1 : 0);
     if (!error) store.add(scenario, build, steps);
   };
-  while (builds.some((build) => dueOn(build).length > 0)) {
+  const open = new Set(scenarios);
+  const reportEnded = () => {
+    const due = builds.flatMap(dueOn);
+    for (const scenario of [...open].filter((one) => !due.includes(one))) {
+      open.delete(scenario);
+      onEnd(scenario, builds.map((build) => labelOf(scenario, build)).filter(isGivenUp));
+    }
+  };
+  reportEnded();
+  while (open.size > 0) {
     for (const build of builds) {
       for (const batch of batchesOf(dueOn(build), atOnce)) {
         const outcomes = await measure(batch, build);
         for (const [index, scenario] of batch.entries()) keep(scenario, build, outcomes[index]);
+        reportEnded();
       }
     }
   }

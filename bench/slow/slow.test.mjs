@@ -6,8 +6,9 @@ import { combine } from '../../test/slow/lib/records.mjs';
 import { SCENARIOS, scenarioOf } from '../../test/slow/lib/scenarios.mjs';
 import { UNTIMED } from '../../test/slow/lib/untimed.mjs';
 import { ACCEPTED } from './accepted.mjs';
-import { BACKLOG_BASELINE, differencesOf, isWorse } from './faults.mjs';
-import { tableOf, withTable } from './report.mjs';
+import { BACKLOG_BASELINE, differencesOf, isWorse, recordedSteps } from './faults.mjs';
+import { PUBLISHED } from './published.mjs';
+import { tableOf, verdictOf, withTable } from './report.mjs';
 import { complete } from './schedule.mjs';
 import { Store } from './store.mjs';
 
@@ -35,9 +36,19 @@ async function compare(gaps, identities = IDENTITIES) {
     return [writeGapMs ? { steps: runWith({ writeGapMs }) } : { error: new Error('no start') }];
   };
   const builds = Object.keys(identities);
-  const givenUp = await complete({ scenarios: [scenario], builds, atOnce: 3, store, measure });
+  const verdicts = [];
+  const onEnd = (_, missing) =>
+    verdicts.push(verdictOf(scenario, store.runsOf(scenario), missing, 'here'));
+  const givenUp = await complete({
+    scenarios: [scenario],
+    builds,
+    atOnce: 3,
+    store,
+    measure,
+    onEnd,
+  });
   const faults = differencesOf(scenario, store.runsOf(scenario)).filter((one) => one.isFault);
-  return { ran, givenUp, faults: faults.map(({ build }) => build) };
+  return { ran, givenUp, verdicts, faults: faults.map(({ build }) => build) };
 }
 
 test.each([
@@ -101,6 +112,40 @@ test('a run that fails twice is reported, and not stored', async () => {
   expect(givenUp).toEqual(['outage-servers-5 on zookeeper']);
   const { ran } = await compare({ quoll: [500, 500], zookeeper: [500] });
   expect(ran).toEqual(['zookeeper', 'quoll', 'quoll']);
+});
+
+test.each([
+  [{ released: [900] }, /^passed outage-servers-5: here\n$/],
+  [{ released: thrice(500) }, /^FAULT outage-servers-5: here\n {2}FAULT .* 500 on released\n$/],
+  [{}, /^NOT RUN outage-servers-5: here\n {2}NOT RUN outage-servers-5 on released\n$/],
+])('beside the runs %j, the verdict is %s', async (gaps, expected) => {
+  const { verdicts } = await compare({ quoll: thrice(900), zookeeper: [900], ...gaps });
+  expect(verdicts).toEqual([expect.stringMatching(expected)]);
+});
+
+test('a scenario ends before the next is interrupted, and ends again without a run', async () => {
+  const store = new Store(directory, {}, { quoll: 'a' });
+  const events = [];
+  const measure = async ([one]) => {
+    events.push(`run ${one.name}`);
+    if (one !== scenario) throw new Error('interrupted');
+    return [{ steps: runWith({}) }];
+  };
+  const onEnd = ({ name }) => events.push(`end ${name}`);
+  const scenarios = [scenario, scenarioOf('pause')];
+  const start = () => complete({ scenarios, builds: ['quoll'], atOnce: 1, store, measure, onEnd });
+  await expect(start()).rejects.toThrow('interrupted');
+  expect(events.splice(0)).toEqual(['run outage-servers-5', 'end outage-servers-5', 'run pause']);
+  await expect(start()).rejects.toThrow('interrupted');
+  expect(events).toEqual(['end outage-servers-5', 'run pause']);
+});
+
+test('the published table has the published scenarios', () => {
+  const [table] = /<!-- slow:.*<!-- end of slow/s.exec(page('bench/results.md'));
+  const titles = [...table.matchAll(/^\| (.*?)( \(no full recovery.*?)? \|/gm)].map(
+    (row) => row[1],
+  );
+  expect(titles.slice(2)).toEqual(PUBLISHED.flatMap(recordedSteps).map(({ title }) => title));
 });
 
 test('a stored run outlasts a new title, but not another action or setup', () => {
