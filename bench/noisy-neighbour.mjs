@@ -1,8 +1,9 @@
 // node bench/noisy-neighbour.mjs: a quiet client's p99 beside a tenant that floods the server with
-// reads. Exits with 1 if a goal is missed. The flood comes from 127.0.0.2, which needs Linux.
+// reads. Exits with 3 if a goal is missed. The flood comes from 127.0.0.2, which needs Linux.
 import { parseArgs } from 'node:util';
 import { applyPolicy } from '../test/tenants/policy.mjs';
 import { parseResult } from './lib/generator.mjs';
+import { GOAL_MISSED } from './lib/goals.mjs';
 import { formatNumber, median } from './lib/stats.mjs';
 import { openWorkspace } from './lib/workspace.mjs';
 
@@ -70,5 +71,5 @@ for (const [name, { title }] of Object.entries(CASES)) {
   const [p99Us, goalUs] = [median(samples[name]), goalsUs[name]];
   const goal = goalUs === undefined ? '' : `${formatNumber(goalUs)} µs`;
   console.log(`| ${title} | ${formatNumber(p99Us)} µs | ${goal} |`);
-  if (p99Us > goalUs) process.exitCode = 1;
+  if (p99Us > goalUs) process.exitCode = GOAL_MISSED;
 }

@@ -19,6 +19,8 @@ const { values: options } = parseArgs({
 });
 const [seconds, rounds] = [Number(options.seconds), Number(options.rounds)];
 const WARMUP_S = 4;
+/** Without a warm-up, so that it can be interrupted after a sample of any length. */
+const WRITER_ARGS = ['-c', 1, '-d', 1, '-r', 0, '-w', 0];
 const generator = new Generator(compileGenerator('.tmp/bench'));
 
 for (const count of options.counts.split(',').map(Number)) {
@@ -39,7 +41,7 @@ async function measure(ensemble, count) {
   await generator.measure(args, { seconds: 1, warmupSeconds: WARMUP_S * (3 + count), pids });
   const samples = [];
   for (let round = 0; round < rounds; round += 1) {
-    const writer = generator.start(['-t', seconds + 2, '-c', 1, '-d', 1, '-r', 0, address]);
+    const writer = generator.start([...WRITER_ARGS, '-t', seconds + 2, address]);
     samples.push(await generator.measure(args, { seconds, warmupSeconds: 1, pids }));
     writer.interrupt();
     await writer.result;

@@ -5,6 +5,7 @@ import { readFileSync, rmSync } from 'node:fs';
 import { parseArgs } from 'node:util';
 import { scratchDirectory } from '../test/lib/builds.mjs';
 import { OldArchive } from '../test/lib/old-archive.mjs';
+import { GOAL_MISSED } from './lib/goals.mjs';
 import { describeMachine, machineFacts } from './lib/machine.mjs';
 
 const PAUSE_MS_GOAL = 50;
@@ -41,7 +42,7 @@ async function locked() {
   });
   console.log(`longest pause: ${Math.round(pauseMs)} ms of CPU time (goal: ${PAUSE_MS_GOAL} ms)`);
   console.log(`peak resident memory: ${Math.round(peakKib / 1_024)} MiB`);
-  if (pauseMs > PAUSE_MS_GOAL) process.exitCode = 1;
+  if (pauseMs > PAUSE_MS_GOAL) process.exitCode = GOAL_MISSED;
   await timed('restore', archive, () => archive.restore());
   archive.bucket.stop();
 }

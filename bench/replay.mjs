@@ -11,6 +11,7 @@ import { fourLetterWord } from '../test/lib/servers.mjs';
 import { eventually } from '../test/lib/waiting.mjs';
 import { Connection, encodeWrite, writeType } from '../test/lib/wire.mjs';
 import { fill, pathOf } from './lib/fill.mjs';
+import { GOAL_MISSED } from './lib/goals.mjs';
 import { busyness, describeMachine, machineFacts } from './lib/machine.mjs';
 import { listOption, positiveOption } from './lib/options.mjs';
 import { bytesPassedToWrite, runQueueMs } from './lib/processes.mjs';
@@ -163,7 +164,7 @@ function print({ tree, load, payload, factor, loadMs, replayMs, restartMs }) {
     load === 'large' && factor > WRITTEN_FACTOR_MAX && 'bytes',
     restartMs > restartMsMax(loadMs) && 'restart',
   ].filter(Boolean);
-  if (missed.length > 0) process.exitCode = 1;
+  if (missed.length > 0) process.exitCode = GOAL_MISSED;
   const figures = [payload / 1e6, factor, loadMs, replayMs, restartMs, restartMsMax(loadMs)];
   console.log(markdownRow([tree, load, ...figures.map(formatNumber), missed.join(', ')]));
 }

@@ -1,10 +1,11 @@
 // Compares the CPU time of `zkServer.sh status` with that of Debian's script, in alternating runs
-// against one server. It exits with 1 unless Quoll's needs less.
+// against one server. It exits with 3 unless Quoll's needs less.
 //   node bench/status-script.mjs
 import { spawnSync } from 'node:child_process';
 import { rmSync } from 'node:fs';
 import { projectRoot, scratchDirectory } from '../test/lib/builds.mjs';
 import { freePort, startServer, writeConfig } from '../test/lib/servers.mjs';
+import { GOAL_MISSED } from './lib/goals.mjs';
 
 const ROUNDS = 11;
 const scripts = [`${projectRoot}/deploy/bin/zkServer.sh`, '/usr/share/zookeeper/bin/zkServer.sh'];
@@ -28,7 +29,7 @@ try {
     (_, i) => rounds.map((round) => round[i]).sort((a, b) => a - b)[(ROUNDS - 1) / 2],
   );
   console.log(`median CPU time: Quoll ${quoll.toFixed(3)} s, ZooKeeper ${zooKeeper.toFixed(3)} s`);
-  process.exitCode = quoll < zooKeeper ? 0 : 1;
+  process.exitCode = quoll < zooKeeper ? 0 : GOAL_MISSED;
 } finally {
   await server.stop();
   rmSync(directory, { recursive: true });

@@ -1,9 +1,10 @@
 // node bench/tenants.mjs: the server's CPU time for each operation, with and without a policy of 100
-// tenants and 1,000 path rules. Exits with 1 below the goal. micro/tenants.ts has 1,000 addresses.
+// tenants and 1,000 path rules. Exits with 3 below the goal.
 import { parseArgs } from 'node:util';
 import { connect } from 'quoll';
 import { applyPolicy, memberOf } from '../test/tenants/policy.mjs';
 import { record } from './lib/figures.mjs';
+import { GOAL_MISSED } from './lib/goals.mjs';
 import { formatNumber, median, spread } from './lib/stats.mjs';
 import { openWorkspace } from './lib/workspace.mjs';
 
@@ -78,5 +79,5 @@ for (const { title, readPercent } of CASES) {
   );
   const efficiency = median(samples[0].map((cost, round) => cost / samples[1][round]));
   console.log(`| ${title} | ${cells.join(' | ')} | ${efficiency.toFixed(2)} | ${GOAL} |`);
-  if (efficiency < GOAL) process.exitCode = 1;
+  if (efficiency < GOAL) process.exitCode = GOAL_MISSED;
 }

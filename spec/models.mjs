@@ -1,7 +1,7 @@
 // The models that check.mjs runs. README.md explains the bounds and the rules.
 //
 // bounds      the macros of each exhaustive search in CI
-// long        those of .ci/long
+// long        those of --long
 // rules       each must give a counterexample when it is switched off, within the first bounds
 // boundsFor   other bounds for the counterexamples of some rules
 // variants    further counterexamples of some rules: RULE.NAME, and the bounds that lead to it

@@ -42,3 +42,6 @@ function anyOf(verdicts) {
 function mapValues(object, transform) {
   return Object.fromEntries(Object.entries(object).map(([key, value]) => [key, transform(value)]));
 }
+
+/** The exit code of a script that has worked but has missed a goal. Node.js exits with 1 on an error. */
+export const GOAL_MISSED = 3;

@@ -5,6 +5,9 @@ import { existsSync, readFileSync } from 'node:fs';
 import { posix, relative } from 'node:path';
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
+import { README_PARTS } from '../../bench/manual/pages.mjs';
+import { PARTS } from '../../bench/manual/parts.mjs';
+import { PUBLISHED } from '../../bench/slow/published.mjs';
 import { withSlashes } from '../../src/base/testing/platform.test-helper.ts';
 import { listFiles } from '../../tools/ci/changes.mjs';
 import { parseJobs } from '../../tools/ci/job-list.mjs';
@@ -12,14 +15,12 @@ import { planSearch } from '../../tools/ci/search-plan.mjs';
 import { readSet, SET_NAMES } from '../../tools/mutants/set.mjs';
 import { SEED } from '../lib/seed.mjs';
 import { SELECTIONS } from '../slow/lib/goals.mjs';
-import { SCENARIOS } from '../slow/lib/scenarios.mjs';
 
 const read = (path) => readFileSync(path, 'utf8');
 const files = listFiles('.').filter((path) => /\.(tsx?|[cm]?js)$/.test(path) && existsSync(path));
 const scripts = new Set(files.filter((path) => !path.startsWith('src/')));
 const jobs = parseJobs(read('.ci/run.jobs'));
 const releaseJobs = parseJobs(read('.ci/release.jobs'));
-const longJobs = parseJobs(read('.ci/long.jobs'));
 
 const USES_NODE_TEST = /^import .*'(node:test|[./]*lib\/(testing|report)\.mjs)';$/m;
 // bench/run.mjs imports another lib/report.mjs.
@@ -51,7 +52,7 @@ function scriptsNamedBy(script, words = []) {
 }
 
 it('a job runs each suite of node:test, or a script that loads it', () => {
-  const started = [...jobs, ...releaseJobs, ...longJobs].flatMap(({ command }) => {
+  const started = [...jobs, ...releaseJobs].flatMap(({ command }) => {
     const words = command.split(/[ ;']/);
     const named = words.filter((word) => scripts.has(word));
     return named.flatMap((script) => [script, ...scriptsNamedBy(script, words)]);
@@ -63,7 +64,7 @@ it('a job runs each suite of node:test, or a script that loads it', () => {
 });
 
 it('no two jobs have the same command', () => {
-  const commands = [...jobs, ...releaseJobs, ...longJobs].map(({ command }) => command);
+  const commands = [...jobs, ...releaseJobs].map(({ command }) => command);
   expect(commands.filter((command, index) => commands.indexOf(command) < index)).toEqual([]);
 });
 
@@ -73,14 +74,24 @@ it('no group of the release run is planned for more than 30 minutes', () => {
   expect(Object.entries(sums).filter(([, seconds]) => seconds > 1_800)).toEqual([]);
 });
 
-it('the release run has every timed goal, and compares every fault', () => {
+it('the release run has every timed goal, and compares every published fault', () => {
   const wordsAfter = (start) =>
     releaseJobs.flatMap(({ command }) => command.split(start)[1]?.match(/[\w*-]+/g) ?? []);
   expect(wordsAfter('slow/run.mjs --timed').sort()).toEqual(Object.keys(SELECTIONS).sort());
-  const compared = new RegExp(
-    `^(${wordsAfter('bench/slow.mjs').join('|').replaceAll('*', '.*')})$`,
-  );
-  expect(SCENARIOS.map(({ name }) => name).filter((name) => !compared.test(name))).toEqual([]);
+  expect(wordsAfter('bench/slow.mjs').sort()).toEqual(PUBLISHED.map(({ name }) => name).sort());
+});
+
+it('every release measures a benchmark or gives it a smoke run', () => {
+  const measured = `node bench/manual/main.mjs ${README_PARTS.join(' ')}`;
+  const started = [measured, ...releaseJobs.map(({ command }) => command)].flatMap((command) => {
+    const words = command.split(' ');
+    if (words[0] === 'micro') return `bench/micro/${words[1]}.ts`;
+    if (!words.includes('bench/manual/main.mjs')) return words;
+    return words.filter((word) => word in PARTS).map((name) => `bench/${PARTS[name].command[0]}`);
+  });
+  const benchmarks = files.filter((path) => /^bench\/(micro\/|clients\/run|[^/]+$)/.test(path));
+  expect(benchmarks.length).toBeGreaterThan(20);
+  expect(benchmarks.filter((path) => !started.includes(path))).toEqual([]);
 });
 
 it('the release run has every set of mutants', () => {
@@ -108,10 +119,15 @@ it.each([
 });
 
 it('the search for new seeds covers the simulator, properties, fuzzers and real processes', () => {
-  const searches = Object.values(planSearch({ files, read, jobs })).flat();
+  const searches = Object.values(planSearch({ files, read, jobs, releaseJobs })).flat();
   const commands = searches.map((search) => search(77)).join('\n');
   expect(commands).toContain('tools/sim.mjs --seed 77 ');
-  for (const name of ['base/glob.test.ts', 'paxos.fuzz.test.ts', '.ci/run ensemble/kill']) {
+  for (const name of [
+    'base/glob.test.ts',
+    'paxos.fuzz.test.ts',
+    '.ci/run ensemble/kill',
+    'five-servers-kills',
+  ]) {
     expect(commands).toMatch(new RegExp(`^QUOLL_FUZZ_SEED=77 .*${name}`, 'm'));
   }
 });

@@ -23,8 +23,14 @@ releases() { node -e "import('./test/lib/builds.mjs').then((m) => console.log(m.
 latest_release() { releases | sed 's/.*,//'; }
 earlier_releases() { releases | sed 's/,[^,]*$//'; }
 
-# fuzz COUNT TEST...
-fuzz() { QUOLL_FUZZ_COUNT=$1 vitest run "${@:2}" --testTimeout=3600000; }
+# Runs a benchmark at a tiny size, where a missed goal (exit code 3) means nothing.
+smoke() { node "$@" || [ $? = 3 ]; }
+
+# micro NAME ARGUMENT...  bundles and runs a benchmark of one module.
+micro() {
+  rolldown "bench/micro/$1.ts" --platform node -f esm -o ".tmp/bench/micro/$1.mjs"
+  node --expose-gc ".tmp/bench/micro/$1.mjs" "${@:2}"
+}
 
 lower_priority() {
   renice -n "$1" -p $$ >/dev/null

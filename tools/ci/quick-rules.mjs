@@ -67,4 +67,4 @@ export const NODE_ONLY = `
   operators/tenants durability/kill
   ensemble/kill ensemble/kill-all ensemble/stop ensemble/partition ensemble/rolling
   ensemble/transfer ensemble/replace ensemble/behind ensemble/damage ensemble/observer
-  ensemble/joined ensemble/expiry ensemble/locks resources/soak resources/calls`;
+  ensemble/joined ensemble/expiry ensemble/locks resources/calls`;

@@ -21,16 +21,21 @@ function testSearches(files, read) {
   });
 }
 
-function jobSearches(jobs) {
+function jobSearches(script, jobs) {
   return jobs
     .filter(
       ({ kind, seconds }) => ['tolerant', 'waits'].includes(kind) && seconds <= JOB_SECONDS_MAX,
     )
     .filter(({ command }) => command.includes('$SEED'))
-    .map((job) => (seed) => `QUOLL_FUZZ_SEED=${seed} .ci/run ${job.name}`);
+    .map((job) => (seed) => `QUOLL_FUZZ_SEED=${seed} ${script} ${job.name}`);
 }
 
-/** The searches of each area. `jobs` are the CI jobs that this machine can run. */
-export function planSearch({ files, read, jobs }) {
-  return { sim: SIMULATIONS, tests: testSearches(files, read), processes: jobSearches(jobs) };
+/** The searches of each area. `jobs` and `releaseJobs` are those that this machine can run. */
+export function planSearch({ files, read, jobs, releaseJobs }) {
+  const processes = [
+    ...jobSearches('.ci/run', jobs),
+    // With an option, .ci/release does not count the job as a result of the release run.
+    ...jobSearches('.ci/release --jobs 1', releaseJobs),
+  ];
+  return { sim: SIMULATIONS, tests: testSearches(files, read), processes };
 }

@@ -33,7 +33,8 @@ function readArguments(isInstalled) {
   if (!/^[1-9]\d*$/.test(values.jobs)) throw new Error('--jobs must be a positive whole number');
   const ciJobs = parseJobs(read('.ci/run.jobs'));
   const jobs = isInstalled ? ciJobs : selectJobs(ciJobs, NODE_ONLY.trim().split(/\s+/));
-  const plan = planSearch({ files: listFiles('.').filter(existsSync), read, jobs });
+  const releaseJobs = isInstalled ? parseJobs(read('.ci/release.jobs')) : [];
+  const plan = planSearch({ files: listFiles('.').filter(existsSync), read, jobs, releaseJobs });
   const areas = (positionals.length > 0 ? positionals : Object.keys(plan)).map((name) => {
     if (!Object.hasOwn(plan, name)) throw new Error(`no area is named "${name}"`);
     // A short run does not reach every search, so each run begins with a different one.

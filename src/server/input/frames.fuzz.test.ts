@@ -22,7 +22,7 @@ import {
 import { connectRequest, createBody, pathBody, request } from '../server.test-helper.ts';
 import { TestServer } from '../test-server.test-helper.ts';
 
-/** `.ci/long` sets a million; the share here keeps `npm test` short. */
+/** QUOLL_FUZZ_COUNT sets more; the share here keeps `npm test` short. */
 const COUNT = fuzzCount(20_000);
 const FRAMES_PER_CONNECTION = 20;
 

@@ -217,7 +217,7 @@ function isFenced({ disk }: SimServer): boolean {
   return disk.paths().includes(fencePath('/data'));
 }
 
-/** Numbers of disk operations: all in `.ci/long crash`, else a sample. The caller ends the loop. */
+/** Numbers of disk operations: a sample, or all with QUOLL_CRASH_STRIDE=1. The caller stops it. */
 export function* crashPoints(stride = 11): Generator<number> {
   const step = Number(process.env.QUOLL_CRASH_STRIDE ?? stride);
   for (let operation = 1; ; operation += step) yield operation;
