@@ -69,6 +69,8 @@ class Bench {
       stateBytes: 10,
       isOld: (slot) => slot <= this.firstRecentSlot,
       isHeldFor: () => false,
+      isForeignTo: () => false,
+      onSnapshot: () => {},
       holdLog: () => () => {},
       advanceHold: () => {},
       baseAt: () => null,

@@ -48,7 +48,7 @@ export interface FetchSource extends HoldSource {
   /** Lets a peer compare histories where the hashes have been trimmed. */
   readonly notes?: Pick<PeerNotesStore, 'ballots' | 'openingUpTo'> | undefined;
   /** True if this volume was last used with none of a peer's addresses; null: it has named none. */
-  isForeignTo?(addresses: readonly string[] | null): boolean;
+  isForeignTo(addresses: readonly string[] | null): boolean;
   readonly newestSnapshotBytes: number;
   readonly newestSnapshotSlot: number;
   /** A new snapshot would have about this size. */
@@ -60,7 +60,7 @@ export interface FetchSource extends HoldSource {
   /** Requests a new snapshot that would only save time. */
   suggestSnapshot(): void;
   /** A snapshot transfer begins. */
-  onSnapshot?(): void;
+  onSnapshot(): void;
 }
 
 /**
@@ -123,8 +123,8 @@ class FetchRequestHandler implements FrameHandler {
   private isBusy = false;
   private isClosed = false;
   /** Resumes the transfer when the connection's output has drained. */
-  private onDrained: () => void = () => {};
-  private stopWaiting: () => void = () => {};
+  private onDrained: (() => void) | null = null;
+  private stopWaiting: (() => void) | null = null;
 
   constructor(
     hello: Greeting,
@@ -140,7 +140,7 @@ class FetchRequestHandler implements FrameHandler {
     this.onClosed = onClosed;
     this.source = source;
     this.logger = logger;
-    frames.onOutputDrained = () => this.onDrained();
+    frames.onOutputDrained = () => this.onDrained?.();
     this.resetTimeout();
   }
 
@@ -152,7 +152,7 @@ class FetchRequestHandler implements FrameHandler {
     this.isBusy = true;
     this.resetTimeout();
     const fromSlot = payload.f64();
-    const isForeign = this.source.isForeignTo?.(takeAddresses(payload)) === true;
+    const isForeign = this.source.isForeignTo(takeAddresses(payload));
     this.serve(fromSlot, isForeign).catch((error: unknown) => {
       this.logger.warn({ error }, 'failed to send catch-up data to peer');
       this.frames.destroy();
@@ -161,9 +161,9 @@ class FetchRequestHandler implements FrameHandler {
 
   onClose(): void {
     this.isClosed = true;
-    this.stopWaiting();
+    this.stopWaiting?.();
     this.onClosed();
-    this.onDrained();
+    this.onDrained?.();
   }
 
   private async serve(fromSlot: number, isForeign: boolean): Promise<void> {
@@ -327,7 +327,7 @@ class FetchRequestHandler implements FrameHandler {
 
   private async sendContent(snapshot: SnapshotHandle): Promise<void> {
     const isDoubtful = this.isDoubtful(snapshot.slot);
-    this.source.onSnapshot?.();
+    this.source.onSnapshot();
     const release = this.source.holdLog(this.hello.identity, snapshot.slot);
     try {
       const chunk = new Uint8Array(CHUNK_BYTES);
@@ -357,7 +357,7 @@ class FetchRequestHandler implements FrameHandler {
   }
 
   private resetTimeout(): void {
-    this.stopWaiting();
+    this.stopWaiting?.();
     if (this.isClosed) return;
     this.stopWaiting = this.source.clock.after(this.source.idleMs, () => this.frames.destroy());
   }

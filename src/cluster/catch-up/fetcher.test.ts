@@ -47,9 +47,18 @@ function fetcherInto(sink: SnapshotSink | null, ...hosts: readonly (readonly str
         identity: null,
       })),
     target,
-    ownSnapshots: { makeRoom: () => !target.awaitsOwnSnapshot, setTransferring: () => {} },
-    keepsUndoHistory: () => history.isKept,
-    isUrgent: () => history.isUrgent,
+    hold: null,
+    replica: {
+      prefersSnapshot: () => false,
+      keepsUndoHistory: () => history.isKept,
+      leaderDecidedSlot: () => 0,
+      ownSnapshots: { makeRoom: () => !target.awaitsOwnSnapshot, setTransferring: () => {} },
+    },
+    quorum: {
+      isUrgent: () => history.isUrgent,
+      isNeededForWrites: () => history.isUrgent,
+      isConnectedTo: () => true,
+    },
   });
   return { clock, network, fetcher, target, history };
 }

@@ -39,7 +39,7 @@ export class LogHoldClient {
   private dialledAtMs = 0;
   private frames: FrameStream | null = null;
   private hangUp: (() => void) | null = null;
-  private stopRenewing: () => void = () => {};
+  private stopRenewing: (() => void) | null = null;
 
   constructor(io: PeerIo, clock: Clock) {
     this.io = io;
@@ -81,8 +81,8 @@ export class LogHoldClient {
 
   end(): void {
     this.snapshot = this.preferredPeer = null;
-    this.stopRenewing();
-    this.stopRenewing = () => {};
+    this.stopRenewing?.();
+    this.stopRenewing = null;
     this.hangUp?.();
     this.onClosed();
   }

@@ -10,7 +10,7 @@ import type { PeeringOptions } from './peering.ts';
 export function fetchSource(
   replica: Replica,
   options: PeeringOptions & { readonly role: { readonly config: EnsembleConfig } },
-  member: Pick<FetchSource, 'anchorUpTo' | 'notes' | 'isForeignTo'> = { anchorUpTo: () => null },
+  member: Pick<FetchSource, 'anchorUpTo' | 'notes' | 'isForeignTo'>,
 ): FetchSource {
   const { storage, writeSnapshot, suggestSnapshot, io } = options;
   return {
@@ -52,6 +52,6 @@ export function fetchSource(
     onSnapshot: () => void replica.stats.snapshotsSent++,
     anchorUpTo: (slot) => member.anchorUpTo(slot),
     notes: member.notes,
-    isForeignTo: (addresses) => member.isForeignTo?.(addresses) === true,
+    isForeignTo: (addresses) => member.isForeignTo(addresses),
   };
 }

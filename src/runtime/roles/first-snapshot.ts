@@ -40,7 +40,16 @@ export async function fetchFirstSnapshot(
   ];
   const installed = new Promise<unknown>((resolve) => {
     const target = installTarget(storage, recovered, resolve);
-    const fetcher = new Fetcher({ io: peerIo, clock, hello, peers: () => peers, target });
+    const fetcher = new Fetcher({
+      io: peerIo,
+      clock,
+      hello,
+      peers: () => peers,
+      target,
+      hold: null,
+      replica: null,
+      quorum: null,
+    });
     const start = (): void => fetcher.start(serverId);
     stops.push(startTask(clock, 'firstSnapshot', start), () => fetcher.stop());
     start();

@@ -79,10 +79,13 @@ export class ObserverPeering implements Peering {
       io: peerIo,
       clock,
       hello,
-      prefersSnapshot: options.prefersSnapshot,
-      keepsUndoHistory: () => this.target.keepsUndoHistory,
-      leaderDecidedSlot: () => this.leaderDecidedSlot,
-      ownSnapshots: options.ownSnapshots,
+      replica: {
+        prefersSnapshot: options.prefersSnapshot,
+        keepsUndoHistory: () => this.target.keepsUndoHistory,
+        leaderDecidedSlot: () => this.leaderDecidedSlot,
+        ownSnapshots: options.ownSnapshots,
+      },
+      quorum: null,
       hold: role.logHold,
       peers: () => this.sources(),
       target: this.target,
@@ -165,7 +168,11 @@ export class ObserverPeering implements Peering {
       clusterId !== null && sameBytes(clusterId, storage.identity.clusterId)
         ? null
         : 'cluster id mismatch: the peer belongs to another ensemble';
-    const source = fetchSource(replica, this.options);
+    // A dynamic observer has no admission, which would know anchors and the volume's addresses.
+    const source = fetchSource(replica, this.options, {
+      anchorUpTo: () => null,
+      isForeignTo: () => false,
+    });
     serveFetches(listener, source, refuse, io.logger);
     this.reviewTrust();
     if (!role.trustsLog && role.servers.length === 0) this.rediscover();
