@@ -84,6 +84,18 @@ describe('every command', () => {
     expect(without.map(([name]) => name).sort()).toEqual(excused.sort());
   });
 
+  it('takes both --config and --data-dir, if it can find a local server', () => {
+    const has = ({ options }: Command, flag: string) => options.some(({ long }) => long === flag);
+    const finds = (one: Command) =>
+      ['--server', '--config', '--data-dir'].some((flag) => has(one, flag));
+    const lacking = (flag: string) =>
+      commands.filter(([, one]) => finds(one) && !has(one, flag)).map(([name]) => name);
+    // It starts a server, whose file is its argument.
+    expect(lacking('--config')).toEqual(['serve']);
+    // They read an archive, and only zoo.cfg has its URL.
+    expect(lacking('--data-dir')).toEqual(['archive list', 'archive verify', 'archive remove']);
+  });
+
   it('lists its exit codes in --help', () => {
     const lists = (command: Command) => {
       const help = new Kept();

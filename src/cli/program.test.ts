@@ -59,6 +59,13 @@ describe('help', () => {
 describe('arguments that are wrong', () => {
   it.each([
     [['sevre'], 'Did you mean serve'],
+    [['start'], 'Did you mean serve?'],
+    [['stop'], 'Stop a server with Ctrl-C'],
+    [['delete', '/a'], 'Did you mean rm?'],
+    [['help', 'deleteall'], 'Did you mean rm -r?'],
+    [['getAcl', '/a'], 'Did you mean acl?'],
+    [['setquota', '-n', '1', '/a'], 'a command of "quoll shell"'],
+    [['ruok'], 'Did you mean 4lw ruok?'],
     [['serve', '--client-prot', '1'], 'Did you mean --client-port'],
     [['serve', 'a.cfg', 'b.cfg'], 'too many arguments'],
     [['check'], 'missing required argument'],

@@ -3,8 +3,9 @@ import type { CommandContext } from './command.ts';
 import { listExitCodes } from './commands/exit-codes-help.ts';
 import { groupCommands } from './commands/groups.ts';
 import { COMMANDS } from './commands/index.ts';
+import { refuseOtherToolsCommand } from './commands/other-names.ts';
 import { registerServe } from './commands/serve.ts';
-import { addConfigOption } from './defaults/config-option.ts';
+import { addLocalServerOptions } from './defaults/config-option.ts';
 import { InvocationError } from './exit-code.ts';
 import { newProgram, runProgram } from './run-program.ts';
 import { translateShellArguments } from './shell/start-options.ts';
@@ -46,6 +47,7 @@ export function runCommandLine(
     (terminal, setExitCode) => createProgram({ terminal, stdio, setExitCode }, commands),
     (program) => {
       const words = translateShellArguments(program, args);
+      refuseOtherToolsCommand(program, words);
       refuseFalseSuccess(program, words);
       return words;
     },
@@ -83,7 +85,7 @@ export function createProgram(
     .addHelpText('after', EXAMPLES)
     .showHelpAfterError("(see 'quoll --help')");
   for (const register of commands) register(program, context);
-  addConfigOption(program);
+  addLocalServerOptions(program);
   groupCommands(program);
   listExitCodes(program);
   return program;

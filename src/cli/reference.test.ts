@@ -19,6 +19,7 @@ for invalid arguments. For the keys of \`zoo.cfg\`, see [Configuration](configur
 const SHARED: Readonly<Record<string, readonly [command: string, flags: RegExp]>> = {
   Server: ['serve', /./],
   Configuration: ['ls', /^--config /],
+  Directory: ['ls', /^--data-dir /],
   Client: ['ls', /^--server /],
   Operator: ['shed', /^--(data-dir|server) /],
   Address: ['shed', /^--(data-dir|server) /],

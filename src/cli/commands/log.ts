@@ -41,7 +41,7 @@ A position is a zxid, an ISO 8601 time (local unless it has a zone), or an age s
 2h or 7d. After a take-over, specify the version-2 directory to see ZooKeeper's log.
 
 Examples:
-  quoll log /var/lib/quoll --path /app/config        who changed or deleted this znode, and when
+  quoll log --data-dir /var/lib/quoll --path /app    who changed or deleted these znodes, and when
   quoll log zoo.cfg --since 15m --json
   quoll log s3://backups/quoll --since 3d --path /app
   quoll log /var/lib/zookeeper --session 0x100001194de0000

@@ -9,7 +9,9 @@ import { printable } from '../../base/printable.ts';
 import type { Peer } from '../../io/network.ts';
 import { hasReason, reasonText } from '../../server/service/state.ts';
 import type { CommandContext } from '../command.ts';
+import { NoLocalAccessError } from '../connection/admin-target.ts';
 import { askWord } from '../connection/ask-word.ts';
+import { findServer } from '../connection/find-server.ts';
 import {
   type ConnectionSettings,
   loadConnection,
@@ -20,6 +22,7 @@ import { addConnectionOptions, type ConnectionArguments } from '../connection/op
 import { environmentServer, parseServer } from '../connection/server-address.ts';
 import { DEFAULT_SERVER, integerParser } from '../connection/servers.ts';
 import { durationOption } from '../durations.ts';
+import { CommandError } from '../exit-code.ts';
 import { statusHost } from '../status/host.ts';
 import { field, probe } from '../status/probe.ts';
 import { stopVerdict } from '../status/stop-verdict.ts';
@@ -64,15 +67,16 @@ export function registerWait(program: Command, { terminal, setExitCode }: Comman
   );
   addConnectionOptions(command)
     .addHelpText('after', WAIT_HELP)
-    .action(async (args: TargetArguments & { pid?: number }) => {
-      const peer = targetOf(args);
-      const connection = await loadConnection(args);
+    .action(async (args: TargetArguments & { pid?: number; dataDir?: string }) => {
+      const startedMs = performance.now();
       const hasExited = (): boolean => args.pid !== undefined && !isRunning(args.pid);
+      const peer = await startedServer(args, hasExited);
+      const connection = await loadConnection(args);
       const isDelegatingLeader = delegatingLeaderCheck(connection, peer);
       const { isServing, text } = await poll(
         () => servingState(connection.network, peer, isDelegatingLeader),
         (state) => state.isServing || hasExited(),
-        args.timeout,
+        args.timeout - (performance.now() - startedMs) / 1_000,
         WAIT_POLL_MS,
       );
       const address = addressText(peer);
@@ -146,6 +150,24 @@ async function poll<T>(
     if (isFinal(result) || leftMs <= 0) return result;
     await sleep(Math.min(everyMs, leftMs));
   }
+}
+
+/** With `--data-dir`, the address is known only when the server has started there. */
+async function startedServer(
+  args: TargetArguments & { readonly dataDir?: string },
+  hasExited: () => boolean,
+): Promise<Peer> {
+  const { dataDir, server, timeout } = args;
+  if (dataDir === undefined) return targetOf(args);
+  const search = (): Promise<string | NoLocalAccessError> =>
+    findServer(dataDir, server, args).catch((error: unknown) => {
+      if (error instanceof NoLocalAccessError) return error;
+      throw error;
+    });
+  const isFinal = (result: unknown): boolean => typeof result === 'string' || hasExited();
+  const found = await poll(search, isFinal, timeout, WAIT_POLL_MS);
+  if (typeof found === 'string') return parseServer(found);
+  throw new CommandError(found.message, { code: 'unreachable' });
 }
 
 /** `text` is the server's mode, or why it is not serving. */

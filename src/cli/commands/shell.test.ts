@@ -52,6 +52,13 @@ it('refuses a Latin-1 script instead of storing replacement characters', async (
   expect((await script('get /latin1')).code).toBe(1);
 });
 
+it('answers a typo with two lines', async () => {
+  expect(await script('craete /a')).toMatchObject({
+    code: 127,
+    err: 'Command not found: Command not found craete\nDid you mean create? Type help for the commands.\n',
+  });
+});
+
 it('exits with the code of the last command, or the first failure with --fail-fast', async () => {
   expect((await script('get /none\nls /')).code).toBe(0);
   expect((await script('get /none\nquit\nls /')).code).toBe(1);

@@ -15,9 +15,9 @@ Sequence numbers and versions are not issued twice. Other clients cannot use a h
 subtree: after an interruption, run the command that it printed, or give it up with --release.
 
 Examples:
-  quoll undo /app --from /var/lib/quoll --until 0x200000a41
+  quoll undo /app --data-dir /var/lib/quoll --until 0x200000a41
   quoll undo /app/config --from s3://backups/quoll --until 15m --dry-run
-  quoll undo /clickhouse/tables/t --from /var/lib/quoll --until 0x200000a41 --only-missing
+  quoll undo /clickhouse/tables/t --data-dir /var/lib/quoll --until 0x200000a41 --only-missing
   quoll undo /app --from monday.qsnap --keep-new
 
 Exit codes: 0 success, 1 failed, 2 invalid arguments, 3 source corrupt or incomplete.`;

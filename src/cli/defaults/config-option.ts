@@ -1,10 +1,16 @@
-/** `--config` and QUOLL_CONFIG: what a command line leaves out comes from a server's zoo.cfg. */
+/** What a command line leaves out comes from a server's zoo.cfg, or from its data directory. */
 
 import { type Command, Option } from 'commander';
 import { loadProcessConfig } from '../configuration/load-config.ts';
 import { InvocationError } from '../exit-code.ts';
 import { parseLocation } from '../znodes/sessions.ts';
 import { namedServers, setConnectionDefaults } from './connection.ts';
+import {
+  addDataDirOption,
+  setDirectoryFromDataDir,
+  setServerFromDataDir,
+} from './data-dir-option.ts';
+import { localAccessOf } from './local-server.ts';
 import { fullName, hasOption, leafCommands } from './options.ts';
 import { OPERANDS, setSourceDefaults } from './sources.ts';
 
@@ -12,18 +18,21 @@ const HELP = "take addresses, TLS settings, directories and the archive from a s
 /** Their second argument is the destination, which may be `host:port/path`. */
 const COPYING: readonly string[] = ['cp', 'mv', 'load'];
 
-/** Adds the option to every command that connects to a server or reads a server's data. */
-export function addConfigOption(program: Command): void {
+/** Adds `--config` and `--data-dir` to every command that connects to a server or reads its data. */
+export function addLocalServerOptions(program: Command): void {
   for (const command of leafCommands(program)) {
     const hasOperand = Object.hasOwn(OPERANDS, fullName(command));
-    // `explain` only repeats the option in the commands that it prints.
+    // `explain` only repeats the options in the commands that it prints.
     if (!(hasOperand || hasOption(command, 'tlsCa') || command.name() === 'explain')) continue;
     command.addOption(new Option('--config <zoo.cfg>', HELP).env('QUOLL_CONFIG'));
+    addDataDirOption(command);
     const [operand] = command.registeredArguments;
     const needsOperand = hasOperand && operand?.required === true;
     if (needsOperand) operand.argOptional();
     command.hook('preAction', async () => {
+      setDirectoryFromDataDir(command);
       await setDefaults(command);
+      await setServerFromDataDir(command);
       if (needsOperand && command.processedArgs[0] === undefined)
         command.error(`error: missing required argument '${operand.name()}', or --config`);
     });
@@ -35,8 +44,11 @@ async function setDefaults(command: Command): Promise<void> {
   if (file === '' && command.getOptionValueSource('config') === 'cli')
     throw new InvocationError('--config has an empty value; check for an unset shell variable');
   const isExplain = command.name() === 'explain';
-  if (isExplain && (file || command.opts().server))
-    command.setOptionValue('overrides', { server: namedServers(command) });
+  const { server: named, dataDir } = command.opts();
+  if (isExplain && (file || named || dataDir)) {
+    const server = namedServers(command) ?? (dataDir && localAccessOf(dataDir)?.server);
+    command.setOptionValue('overrides', { server, dataDir });
+  }
   if (!file || isExplain) return;
   const loaded = loadProcessConfig(file, { definitions: [], flags: [] });
   const ofSource = setSourceDefaults(command, file, loaded);

@@ -27,7 +27,7 @@ import {
   otherServerError,
   storedFingerprint,
 } from './local-server.ts';
-import { hasOption, invalidFile, type Overrides, setDefault } from './options.ts';
+import { definesDataDir, invalidFile, type Overrides, setDefault } from './options.ts';
 import { tlsDefaults } from './tls.ts';
 
 type Arguments = ConnectionArguments & { readonly dataDir?: string };
@@ -154,7 +154,7 @@ async function setOwnServer(
   if (!isIssuer || isOtherDirectory) return;
   // A command that needs the token reports why it cannot read it.
   const needsToken = !(isStatus || hasCredentials(args));
-  if (hasOption(command, 'dataDir') && (access !== null || needsToken))
+  if (definesDataDir(command) && (access !== null || needsToken))
     setDefault(command, 'dataDir', dataDir);
 }
 

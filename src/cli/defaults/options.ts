@@ -1,4 +1,4 @@
-import type { Command } from 'commander';
+import { type Command, Option } from 'commander';
 import type { LoadedConfig } from '../../config/load.ts';
 import { formatProblem } from '../../config/problem.ts';
 import { InvocationError } from '../exit-code.ts';
@@ -24,6 +24,27 @@ export function fullName(command: Command): string {
 
 export function hasOption({ options }: Command, name: string): boolean {
   return options.some((option) => option.attributeName() === name);
+}
+
+/** What `--data-dir` means to a command that does not define it itself. */
+export type DataDirUse = 'address' | 'operand' | 'source' | 'target' | 'advice';
+
+export class SharedDataDirOption extends Option {
+  readonly use: DataDirUse;
+
+  constructor(use: DataDirUse, help: string) {
+    super('--data-dir <dir>', help);
+    this.use = use;
+  }
+}
+
+export function sharedUseOf({ options }: Command): DataDirUse | undefined {
+  return options.find((option) => option instanceof SharedDataDirOption)?.use;
+}
+
+/** Whether the command's own action uses `--data-dir`, usually to log in with the local token. */
+export function definesDataDir(command: Command): boolean {
+  return hasOption(command, 'dataDir') && sharedUseOf(command) === undefined;
 }
 
 /** Sets an option as if it had been typed, unless it was. */

@@ -2,7 +2,7 @@ import type { Command } from 'commander';
 import { printable } from '../../base/printable.ts';
 import { shellWord } from '../../base/shell-word.ts';
 import type { Terminal } from '../terminal.ts';
-import { fullName, hasOption, leafCommands, type Overrides } from './options.ts';
+import { definesDataDir, fullName, hasOption, leafCommands, type Overrides } from './options.ts';
 import { OPERANDS } from './sources.ts';
 
 /** Their standard output has advice, and no data of users. */
@@ -85,7 +85,7 @@ function withTarget(
   }
   if (TARGETED.test(line)) return line;
   if ((server ?? dataDir) === undefined) return line + config;
-  const directory = hasOption(command, 'dataDir') ? option('--data-dir', dataDir) : '';
+  const directory = definesDataDir(command) ? option('--data-dir', dataDir) : '';
   const address = option('--server', server ?? (directory ? undefined : 'HOST:PORT'));
   // The file still supplies the TLS settings.
   return line + directory + address + config;

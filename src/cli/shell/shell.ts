@@ -2,6 +2,7 @@ import { versionText } from '../../admin/status.ts';
 import { BUILT_AT, VERSION } from '../../base/build.ts';
 import type { Client } from '../../client/client.ts';
 import type { SessionState } from '../../client/core/deliveries.ts';
+import { nearest } from '../../config/suggest.ts';
 import { withoutPasswords } from '../../subtree/digest.ts';
 import { CommandError, ExitCode } from '../exit-code.ts';
 import { escapeForTerminal, type StandardOutput } from '../stdio.ts';
@@ -140,7 +141,10 @@ export class Shell {
     const command = COMMANDS.get(name);
     if (command === undefined && !ONE_SHOT_NAMES.includes(name)) {
       this.exitCode = COMMAND_NOT_FOUND;
-      return note(`${HELP}\nCommand not found: Command not found ${name}`);
+      const similar = nearest(name, COMMAND_NAMES);
+      const advice = `${similar === null ? '' : `Did you mean ${similar}? `}Type help for the commands.`;
+      // Scripts match zkCli's line, with its repetition.
+      return note(`Command not found: Command not found ${name}\n${advice}`);
     }
     if (zk === null || zk.state === 'closed') {
       this.exitCode = ExitCode.unexpected;

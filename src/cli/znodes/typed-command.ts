@@ -15,8 +15,8 @@ export class TypedCommand {
   constructor(command: Command, isInShell: boolean) {
     this.command = command;
     this.isInShell = isInShell;
-    // The program adds --config later.
-    for (const name of ['config', ...command.options.map((option) => option.name())]) {
+    // The program adds --config and --data-dir later.
+    for (const name of ['config', 'data-dir', ...command.options.map((option) => option.name())]) {
       command.on(`option:${name}`, (value?: string) => {
         this.options[name] = value ?? true;
       });

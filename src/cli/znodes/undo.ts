@@ -46,7 +46,10 @@ export async function undo(run: Run, args: UndoArguments): Promise<void> {
     await release(run, { tree: await sessions.tree(), path: root });
     return unfinished.release();
   }
-  if (args.from === undefined) throw new InvocationError('specify --from <source>, or --release');
+  if (args.from === undefined)
+    throw new InvocationError(
+      'specify where the earlier state is: --data-dir DIR or --config ZOO.CFG of a server on this machine, or --from with an archive or a backup',
+    );
   const first = await sessions.tree();
   checkWritable(first, root);
   const resumption = await UndoResumption.find(run, args, root);

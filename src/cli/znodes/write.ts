@@ -2,6 +2,7 @@ import { once } from 'node:events';
 import { errorOf } from '../../base/error-of.ts';
 import { JUTE_MAXBUFFER_DEFAULT } from '../../base/limits.ts';
 import { parentPath } from '../../base/path.ts';
+import { printable } from '../../base/printable.ts';
 import { shellWord } from '../../base/shell-word.ts';
 import {
   NoAuthError,
@@ -164,10 +165,16 @@ export async function create(run: ZnodeRun, args: CreateArguments): Promise<void
   };
   const creation = args.parents
     ? reportingParents(run, args, data, () => zk.createRecursive(run.path, data, options))
-    : zk.create(run.path, data, options);
+    : zk.create(run.path, data, options).catch(adviseOnParents);
   const path = await creation.catch(namingCheck('ls', parentPath(run.path)));
   if (json) output.json({ path });
   else output.line(path);
+}
+
+function adviseOnParents(error: unknown): never {
+  if (!(error instanceof NoNodeError)) throw error;
+  const advice = 'its parent does not exist; use -p to create missing parents';
+  throw new CommandError(printable(`${error.message}; ${advice}`), { cause: error });
 }
 
 export async function remove(
