@@ -10,7 +10,7 @@ import { TcpProxy } from '../lib/tcp-proxy.mjs';
 import { test } from '../lib/testing.mjs';
 import { callApi, startHttpServer, TOOLS, untilReady } from './server.mjs';
 
-const [MANUAL] = blocksOf('docs/operating/http.md', 'Reverse proxy', 'nginx');
+const [MANUAL] = blocksOf('docs/reference/http.md', 'Reverse proxy', 'nginx');
 const server = await startHttpServer('nginx');
 const direct = (...request) => callApi(server.url, ...request);
 

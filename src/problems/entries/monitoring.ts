@@ -1,6 +1,6 @@
 import { type Entries, type OwnEntry, UNAFFECTED } from '../problem.ts';
 
-const JMX = 'docs/operating/jmx-exporter.md';
+const JMX = 'docs/reference/jmx-exporter.md';
 
 export const MONITORING: Entries = {
   'http-unavailable': {
@@ -15,7 +15,7 @@ export const MONITORING: Entries = {
     causes:
       "The port is taken, or Quoll's files were replaced while it was running. For the JMX exporter, the rules file may also be unreadable or invalid, or ask for authentication or TLS.",
     logs: ['cannot open the HTTP port', 'cannot load the HTTP server'],
-    see: ['docs/operating/http.md#ports', JMX],
+    see: ['docs/reference/http.md#ports', JMX],
   } satisfies OwnEntry,
   'request-failed': {
     severity: 'error',
@@ -76,6 +76,6 @@ export const MONITORING: Entries = {
     causes:
       "The audit log's disk is full or slow, its directory is gone, or a session with very many ephemerals has ended.",
     logs: ['cannot write the audit log'],
-    see: ['docs/operating/audit.md'],
+    see: ['docs/reference/audit-log.md'],
   } satisfies OwnEntry,
 };
