@@ -22,8 +22,8 @@ const PORTION_PAUSE_MS = 1_000;
 export class ContainerAndTtlReaper {
   private readonly replica: Replica;
   private readonly options: ContainerAndTtlReaperOptions;
-  private stopTimer: () => void = () => {};
-  private cancelPortion: () => void = () => {};
+  private stopTimer: (() => void) | null = null;
+  private cancelPortion: (() => void) | null = null;
   /** The remaining budget of removals. A fraction carries over to the next check. */
   private allowed = 0;
 
@@ -43,8 +43,8 @@ export class ContainerAndTtlReaper {
   }
 
   stop(): void {
-    this.stopTimer();
-    this.cancelPortion();
+    this.stopTimer?.();
+    this.cancelPortion?.();
   }
 
   private get mayPropose(): boolean {
@@ -63,7 +63,7 @@ export class ContainerAndTtlReaper {
   private proposePortion(): void {
     const { state, clock } = this.replica;
     const { maxNeverUsedIntervalMs } = this.options;
-    this.cancelPortion();
+    this.cancelPortion?.();
     let bytes = 0;
     state.forEachReapable(clock.wallMs(), maxNeverUsedIntervalMs, (_row, path, from, to) => {
       if (this.allowed < 1) return false;

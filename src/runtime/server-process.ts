@@ -65,7 +65,7 @@ export class ServerProcess implements RunningServer {
   /** The start in progress. Never rejects. */
   private starting: Promise<unknown> = Promise.resolve();
   private httpOpened: Promise<void> | undefined;
-  private stopReloading: () => void = () => {};
+  private stopReloading: (() => void) | null = null;
   private isClosing = false;
 
   constructor(config: ServerConfig, io: Io) {
@@ -144,7 +144,7 @@ export class ServerProcess implements RunningServer {
       await this.listener.syncLocalAccess(this.runner?.disk);
     } catch (error) {
       this.status.stop();
-      this.stopReloading();
+      this.stopReloading?.();
       await this.closePorts();
       throw error;
     }
@@ -296,7 +296,7 @@ export class ServerProcess implements RunningServer {
   private end(error: Error | null): void {
     this.ending.abort();
     this.status.stop();
-    this.stopReloading();
+    this.stopReloading?.();
     this.runner?.stopTimers();
     void Promise.all([this.closePorts(), this.io.audit?.stop()]).then(() =>
       this.resolveDone(error),

@@ -51,7 +51,7 @@ export class ClientPort {
   private readonly endings: SlicedWorkQueue;
   /** The last address to overtake the others, which one that holds most connections has done. */
   private busiest = '';
-  private stopSweep: () => void = () => {};
+  private stopSweep: (() => void) | null = null;
   private accepting = true;
 
   constructor(context: ServerContext) {
@@ -97,7 +97,7 @@ export class ClientPort {
   /** Accepts no new connections or requests. Accepted requests are still answered. */
   quiesce(): void {
     this.accepting = false;
-    this.stopSweep();
+    this.stopSweep?.();
     this.context.expiryLog.stopTicks();
     this.context.sendQueue.removeBudget();
     this.context.replica.watches.removeBudget();
@@ -106,7 +106,7 @@ export class ClientPort {
 
   close(): void {
     this.accepting = false;
-    this.stopSweep();
+    this.stopSweep?.();
     this.drop('all');
     for (const connection of this.dropped) connection.noteAbandoned();
     this.context.expiryLog.close();

@@ -71,7 +71,7 @@ export class EnsembleBootstrap {
   private isCommitting = false;
   private rounds = 0;
   private isOver = false;
-  private stopAsking: () => void = () => {};
+  private stopAsking: (() => void) | null = null;
   /** Ends the bootstrap with its result or an error. */
   private settle: (result: BootstrapDecision | Error) => void = () => {};
 
@@ -113,7 +113,7 @@ export class EnsembleBootstrap {
 
   stop(): void {
     this.isOver = true;
-    this.stopAsking();
+    this.stopAsking?.();
   }
 
   /** The addresses of the chosen ensemble. A volume from elsewhere may be a stray clone's. */

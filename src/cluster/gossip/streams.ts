@@ -44,7 +44,7 @@ export class GossipStreams {
   private readonly receiving = new Set<FrameStream>();
   private readonly prng = new Prng(1);
   private listener: Listener | null = null;
-  private stopSweep: () => void = () => {};
+  private stopSweep: (() => void) | null = null;
 
   constructor(options: GossipStreamsOptions) {
     this.options = options;
@@ -72,7 +72,7 @@ export class GossipStreams {
   }
 
   async close(): Promise<void> {
-    this.stopSweep();
+    this.stopSweep?.();
     for (const stream of [...this.outgoing.values()]) stream.close();
     for (const stream of [...this.unauthenticated, ...this.known]) stream.destroy();
     await this.listener?.close();

@@ -42,7 +42,7 @@ export class ObserverMaster {
   private readonly options: ObserverMasterOptions;
   private readonly links = new Map<number, ObserverLink>();
   private readonly tail: ObserverLogTail;
-  private stopChecks: () => void = () => {};
+  private stopChecks: (() => void) | null = null;
   /** Consecutive checks at which this server could not send to the leader. */
   private unreachedChecks = 0;
   /** Why observers should use another server, because this one is not making progress. */
@@ -74,7 +74,7 @@ export class ObserverMaster {
   }
 
   stop(): void {
-    this.stopChecks();
+    this.stopChecks?.();
     this.options.listener.serve(Purpose.observing, null);
     for (const link of [...this.links.values()]) link.close();
   }

@@ -74,8 +74,8 @@ export class Upstream implements PeerPort, UpstreamListener {
   private candidate: UpstreamLink | null = null;
   private nextVoter: number;
   private readonly backoff = new Backoff(RETRY_MS_MIN, RETRY_MS_MAX);
-  private stopRetry: () => void = () => {};
-  private stopChecks: () => void = () => {};
+  private stopRetry: (() => void) | null = null;
+  private stopChecks: (() => void) | null = null;
   private checks = 0;
   /** Consecutive checks at which no leader was known. */
   private checksLeaderless = 0;
@@ -123,8 +123,8 @@ export class Upstream implements PeerPort, UpstreamListener {
   }
 
   stop(): void {
-    this.stopChecks();
-    this.stopRetry();
+    this.stopChecks?.();
+    this.stopRetry?.();
     this.puller.stop();
     this.replica = null;
     this.survey.restart();
@@ -363,7 +363,7 @@ export class Upstream implements PeerPort, UpstreamListener {
   private retry(): void {
     const { clock, onLost } = this.options;
     if (this.replica === null) return;
-    this.stopRetry();
+    this.stopRetry?.();
     this.stopRetry = clock.after(this.backoff.delay, () => {
       if (this.candidate === null && this.current === null) this.seek();
     });

@@ -15,7 +15,7 @@ export class AuthMessageChannel implements HandshakeChannel {
   private readonly stream: Stream;
   private readonly input: number[] = [];
   private failure: Error | null = null;
-  private wake: () => void = () => {};
+  private wake: (() => void) | null = null;
 
   constructor(stream: Stream) {
     this.stream = stream;
@@ -50,11 +50,11 @@ export class AuthMessageChannel implements HandshakeChannel {
       return;
     }
     for (const byte of bytes) this.input.push(byte);
-    this.wake();
+    this.wake?.();
   }
 
   fail(reason: string): void {
     this.failure ??= new Error(reason);
-    this.wake();
+    this.wake?.();
   }
 }

@@ -130,8 +130,8 @@ export class FrameStream implements StreamHandler, Flushable {
   heardMs: number;
   /** Counts the reads that ended inside a frame. Keepalives alone do not raise it. */
   partialReads = 0;
-  /** Called when all buffered output has been sent. */
-  onOutputDrained: () => void = () => {};
+  /** Called when all buffered output has been sent. Null unless a sender paces itself by it. */
+  onOutputDrained: (() => void) | null = null;
   /** This side has closed the connection. */
   isDestroyed = false;
   /** Both ends read packed reports. Each connection agrees again: a peer may be rolled back. */
@@ -274,7 +274,7 @@ export class FrameStream implements StreamHandler, Flushable {
   private hasLeft(): void {
     if (this.isAwaited) this.turn.wake();
     this.isAwaited = false;
-    this.onOutputDrained();
+    this.onOutputDrained?.();
   }
 
   onClose(): void {

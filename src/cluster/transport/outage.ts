@@ -77,7 +77,7 @@ export interface OutageEndDetectorOptions {
  */
 export class OutageEndDetector {
   private readonly options: OutageEndDetectorOptions;
-  private stopProbe: () => void = () => {};
+  private stopProbe: (() => void) | null = null;
   /** `frames.heardMs` when the last probe began. Each silence is probed once. */
   private probedMs: number | null = null;
 
@@ -97,12 +97,12 @@ export class OutageEndDetector {
       if (lostAttempts >= (hasDelivered() ? OUTAGE_ATTEMPTS : 1)) onReturned();
       else if (!hasDelivered()) this.askPeer(() => !hasDelivered());
     };
-    this.stopProbe();
+    this.stopProbe?.();
     this.stopProbe = probeNetwork(io, clock, address, judge, hasDelivered);
   }
 
   stop(): void {
-    this.stopProbe();
+    this.stopProbe?.();
   }
 
   private askPeer(isSilent: () => boolean): void {

@@ -89,9 +89,9 @@ export class GossipAgent {
   private lastError: string | null = null;
   private isolatedChecks = 0;
   private isStopped = false;
-  private stopChecking: () => void = () => {};
-  private unsubscribeKeys: () => void = () => {};
-  private cancelRetry: () => void = () => {};
+  private stopChecking: (() => void) | null = null;
+  private unsubscribeKeys: (() => void) | null = null;
+  private cancelRetry: (() => void) | null = null;
 
   private constructor(options: AgentOptions, gossip: GossipConfig) {
     this.options = options;
@@ -125,8 +125,7 @@ export class GossipAgent {
     const { clock, keyFile, peerSecurity } = this.options.io;
     this.stopChecking = startTask(clock, 'gossipMetadata', () => this.refresh());
     this.unsubscribeKeys =
-      (peerSecurity ?? keyFile)?.onKeys((keys) => this.driver?.setKeys(keys)) ??
-      this.unsubscribeKeys;
+      (peerSecurity ?? keyFile)?.onKeys((keys) => this.driver?.setKeys(keys)) ?? null;
     void this.startDriver();
   }
 
@@ -195,9 +194,9 @@ export class GossipAgent {
 
   private end(): void {
     this.isStopped = true;
-    this.stopChecking();
-    this.cancelRetry();
-    this.unsubscribeKeys();
+    this.stopChecking?.();
+    this.cancelRetry?.();
+    this.unsubscribeKeys?.();
   }
 
   private async startDriver(): Promise<void> {

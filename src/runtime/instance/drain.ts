@@ -13,8 +13,8 @@ const LEADER_LOST_MS_MAX = 2000;
 
 /** The waits of a graceful shutdown. Each has a timeout, because the disk may hang. */
 export class ShutdownDrain {
-  /** Ends the wait for writes in flight, when they can no longer complete. */
-  cancel: () => void = () => {};
+  /** Null until `requests` waits. */
+  private endWait: (() => void) | null = null;
   private readonly replica: Replica;
   private readonly io: DrainIo;
 
@@ -35,7 +35,7 @@ export class ShutdownDrain {
     let isLeaderLost = false;
     let stopChecks = (): void => {};
     const isInTime = await isDoneWithin(clock, limitMs, (done) => {
-      this.cancel = done;
+      this.endWait = done;
       stopChecks = startTask(clock, 'shutdownDrain', () => {
         if (replica.hasLeader) leaderSeenMs = clock.monotonicMs();
         isLeaderLost = clock.monotonicMs() - leaderSeenMs >= LEADER_LOST_MS_MAX;
@@ -53,6 +53,11 @@ export class ShutdownDrain {
       else logger.warn({ waitedMs }, 'no leader: shutting down with writes in flight');
     }
     return isBusy || replica.isQuiet;
+  }
+
+  /** Ends the wait for writes in flight, when they can no longer complete. */
+  cancel(): void {
+    this.endWait?.();
   }
 
   /** False if the disk does not answer. */

@@ -102,7 +102,7 @@ export class LineageDriver {
   private state: LineageState = FIRST_STATE;
   private isComparing = false;
   private isStopped = false;
-  private stopRounds = (): void => {};
+  private stopRounds: (() => void) | null = null;
   /** Storage may close under a task, or the disk may be full. A later round tries again. */
   private readonly retry = (error: unknown) => this.io.logger.debug({ error }, 'lineage: retrying');
 
@@ -180,7 +180,7 @@ export class LineageDriver {
   /** Resolves when nothing is being written any more. */
   async stop(): Promise<void> {
     this.isStopped = true;
-    this.stopRounds();
+    this.stopRounds?.();
     await this.save();
   }
 

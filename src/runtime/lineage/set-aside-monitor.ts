@@ -10,7 +10,7 @@ export class SetAsideDataMonitor {
   directories: readonly SetAside[] = [];
   private readonly io: Pick<Platform, 'disk' | 'clock' | 'logger'>;
   private readonly place: Directories;
-  private cancelPoll = (): void => {};
+  private cancelPoll: (() => void) | null = null;
   private isStopped = false;
 
   constructor(io: Pick<Platform, 'disk' | 'clock' | 'logger'>, place: Directories) {
@@ -21,7 +21,7 @@ export class SetAsideDataMonitor {
   /** Call at each start: data is set aside only while the server is stopped. Never rejects. */
   async refresh(): Promise<void> {
     const { disk, clock, logger } = this.io;
-    this.cancelPoll();
+    this.cancelPoll?.();
     const all = await listSetAside(disk, this.place).catch(() => this.directories);
     const found = all.filter(({ reason }) => reason !== UNUSED);
     for (const { number, dataDir, reason, detail } of found) {
@@ -29,13 +29,13 @@ export class SetAsideDataMonitor {
       logger.warn({ directory: dataDir, reason, detail }, SET_ASIDE);
     }
     this.directories = found;
-    this.cancelPoll();
+    this.cancelPoll?.();
     if (found.length > 0 && !this.isStopped)
       this.cancelPoll = startTask(clock, 'setAsideData', () => void this.refresh());
   }
 
   stop(): void {
     this.isStopped = true;
-    this.cancelPoll();
+    this.cancelPoll?.();
   }
 }

@@ -31,7 +31,7 @@ export class LocalConfigUpdater {
   /** This server's line in the log at startup. A read-only file may have older ports. */
   private logged: NamedServer | undefined;
   private pending: Promise<unknown> = Promise.resolve();
-  private cancelRetry: () => void = () => {};
+  private cancelRetry: (() => void) | null = null;
   private lastErrors = '';
   private isClosed = false;
 
@@ -66,7 +66,7 @@ export class LocalConfigUpdater {
       const before = this.bound;
       const isBound = await this.listen(clients);
       if (!sameAddresses(before, { ...this.bound, ...clientPartOf(before) })) onMoved();
-      this.cancelRetry();
+      this.cancelRetry?.();
       if (isBound) return;
       this.cancelRetry = this.io.clock.after(RETRY_MS, () => this.follow(null, clients, onMoved));
     });
@@ -75,7 +75,7 @@ export class LocalConfigUpdater {
   async close(): Promise<void> {
     this.isClosed = true;
     await this.pending;
-    this.cancelRetry();
+    this.cancelRetry?.();
   }
 
   private ownIn(servers: readonly NamedServer[]): NamedServer | undefined {

@@ -45,7 +45,7 @@ export class PublishedAddress {
   private stored = '';
   private isNew = false;
   private isStopped = false;
-  private cancelRetry: () => void = () => {};
+  private cancelRetry: (() => void) | null = null;
 
   constructor(io: PublishedAddressIo, self: PublishedAddress['self'], dataDir: string) {
     this.io = io;
@@ -78,7 +78,7 @@ export class PublishedAddress {
 
   stop(): void {
     this.isStopped = true;
-    this.cancelRetry();
+    this.cancelRetry?.();
   }
 
   private async test({ own, logged, before, moves, mayDial }: LoggedChange): Promise<boolean> {
@@ -127,7 +127,7 @@ export class PublishedAddress {
   /** Tries again after a failure, because the next start cannot find the answer again. */
   private async write(): Promise<void> {
     const { disk, clock } = this.io;
-    this.cancelRetry();
+    this.cancelRetry?.();
     try {
       await writePublishedLine(disk, this.dataDir, this.stored);
     } catch (error) {

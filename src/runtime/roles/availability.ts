@@ -75,7 +75,7 @@ export class EnsembleAvailability implements Availability {
   private isolatedMs = 0;
   private lastContactAtMs = 0;
   private hasLoggedDrop = false;
-  private stopChecking: () => void = () => {};
+  private stopChecking: (() => void) | null = null;
 
   constructor(options: AvailabilityOptions) {
     this.options = options;
@@ -190,7 +190,7 @@ export class EnsembleAvailability implements Availability {
   }
 
   stop(): void {
-    this.stopChecking();
+    this.stopChecking?.();
   }
 
   /** The inputs by which the service state disconnects clients, which are much cheaper than it. */

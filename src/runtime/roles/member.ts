@@ -87,10 +87,10 @@ export class MemberRole extends ReplicatedRole implements ServerRole {
   /** The data that an empty server had earlier, oldest first. */
   private setAside: readonly SetAside[] = [];
   private handoff: Uint8Array | null = null;
-  private cancelHandoffTimer = (): void => {};
+  private cancelHandoffTimer: (() => void) | null = null;
   /** The servers that a conversion of standalone data waits for; null outside a conversion. */
   private awaitedByConversion: readonly number[] | null = null;
-  private stopReporting = (): void => {};
+  private stopReporting: (() => void) | null = null;
   private readonly text: string;
   private readonly published: PublishedAddress;
   private bootstrapper: EnsembleBootstrap | null = null;
@@ -402,10 +402,10 @@ export class MemberRole extends ReplicatedRole implements ServerRole {
 
   async close(): Promise<void> {
     this.bootstrapper?.stop();
-    this.stopReporting();
+    this.stopReporting?.();
     this.peerPoll.stop();
     this.logHold.end();
-    this.cancelHandoffTimer();
+    this.cancelHandoffTimer?.();
     this.published.stop();
     await this.lineage.stop();
     await this.local.close();

@@ -50,7 +50,7 @@ export class LateZooKeeperWriteDetector {
   private readonly advice: string;
   private readonly appendDetector: LogAppendDetector;
   private readonly loggedMs = new Map<string, number>();
-  private cancel = (): void => {};
+  private cancel: (() => void) | null = null;
   private isStopped = false;
 
   private constructor({ dataDir, dataLogDir }: ServerConfig, io: DetectorIo, end: FencedEnd) {
@@ -88,14 +88,14 @@ export class LateZooKeeperWriteDetector {
     if (hasGrown)
       this.log('error', hasClientWrites ? HAS_WRITES : HAS_RUN, { advice: this.advice });
     this.cancel = startTask(this.io.clock, 'lateWrites', () => {
-      this.cancel();
+      this.cancel?.();
       void this.poll().then(() => this.start());
     });
   }
 
   stop(): void {
     this.isStopped = true;
-    this.cancel();
+    this.cancel?.();
   }
 
   /** Quoll no longer needs ZooKeeper's files, so a failure to read them must not stop it. */
