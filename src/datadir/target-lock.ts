@@ -1,5 +1,5 @@
 import type { DirectoryLock, Disk } from '../io/disk.ts';
-import { DataDirGuardedDisk } from '../storage/deleted-files/guarded-disk.ts';
+import { GuardedDisk } from '../storage/deleted-files/guarded-disk.ts';
 
 /**
  * Creates and locks the directory that a command fills. An operator may delete the directory of a
@@ -20,13 +20,16 @@ export async function withTargetLock<T>(
   }
 }
 
-class LockedTargetDisk extends DataDirGuardedDisk {
-  protected override readonly own: string;
+class LockedTargetDisk extends GuardedDisk {
+  private readonly id: string | null;
 
   constructor(disk: Disk, directory: string, id: string | null) {
     super(disk, directory);
-    this.own = directory;
-    this.isInPlace = async () => (await disk.idOf(directory)) === id;
+    this.id = id;
+  }
+
+  protected async isInPlace(): Promise<boolean> {
+    return (await this.unguarded.idOf(this.own)) === this.id;
   }
 
   /** Storage locks the directory that it opens, which the command holds already. */

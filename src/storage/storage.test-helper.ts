@@ -85,7 +85,11 @@ export interface Recovered {
 }
 
 export async function recover(disk: Disk, extra: Partial<StorageOptions> = {}): Promise<Recovered> {
-  const storage = await openStorage(disk, storageOptions(extra));
+  return readAll(await openStorage(disk, storageOptions(extra)));
+}
+
+/** Loads the snapshot and reads the log, as a start does. */
+export async function readAll(storage: Storage): Promise<Recovered> {
   try {
     const loaded = await storage.loadSnapshot(async (snapshot) => {
       const slices: Uint8Array[] = [];

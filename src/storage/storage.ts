@@ -394,8 +394,15 @@ export class Storage {
   private manage(log: LogWriter): void {
     const { parts, snapshots } = this;
     this.restorer = new MissingFileRestorer(parts, this.directoryIds, snapshots, log);
-    this.retention = new Retention(parts, snapshots, log, this.restorer, this.undoEndSlot);
-    this.retention.closeRemoved = async () => this.scrubber?.closeRemoved();
+    const closeRemoved = async (): Promise<void> => this.scrubber?.closeRemoved();
+    this.retention = new Retention(
+      parts,
+      snapshots,
+      log,
+      this.restorer,
+      this.undoEndSlot,
+      closeRemoved,
+    );
     if (parts.reclaimer !== null) parts.reclaimer.undoHistory = this.retention;
   }
 

@@ -4,7 +4,7 @@ import { type Recovered, recover } from '../../datadir/recover.ts';
 import { CONTENT_TIMES } from '../../datadir/times.ts';
 import type { Logger } from '../../io/logger.ts';
 import type { State } from '../../state/state.ts';
-import { openStorage, type Storage } from '../../storage/storage.ts';
+import type { Storage } from '../../storage/storage.ts';
 import type { RoleIo } from '../io.ts';
 import type { ServerRole } from '../roles/role.ts';
 
@@ -32,7 +32,7 @@ export class DataDirectory {
   async open(clusterId: Uint8Array | null): Promise<Storage> {
     const { config, io, role } = this;
     const { logger, clock, secrets, checksums } = io;
-    const storage = await openStorage(io.disk.unguarded, {
+    const storage = await io.disk.openStorage({
       ...io.storageSizes,
       clock,
       checksums,
@@ -53,8 +53,6 @@ export class DataDirectory {
       },
     });
     this.storage = storage;
-    io.disk.isInPlace = () => storage.isInPlace();
-    io.disk.creator = storage.disk;
     return storage;
   }
 

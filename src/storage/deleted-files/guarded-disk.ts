@@ -8,28 +8,27 @@ import {
   type OpenMode,
 } from '../../io/disk.ts';
 import { pathsOf } from '../files.ts';
+import { openStorage, type Storage } from '../storage.ts';
+import type { StorageOptions } from '../types.ts';
 
 /**
- * The disk for everything in a server but its storage. Storage writes through open descriptors,
- * whereas small files are written by path, and the path may lead to other data by now. This disk
- * therefore changes nothing in `<dataDir>/quoll` unless that is the directory that storage opened.
+ * Changes nothing in a directory unless its path still leads to the directory that this process
+ * uses. An operator may have removed it, or put other data in its place.
  */
-export class DataDirGuardedDisk implements Disk {
-  /** The underlying disk, for storage, which decides by itself what it may restore. */
-  readonly unguarded: Disk;
-  /**
-   * Whether the path still leads to the directory that storage opened. Set this to
-   * `Storage.isInPlace` whenever storage has been opened.
-   */
-  isInPlace: () => Promise<boolean> = () => Promise.resolve(true);
-  /** Creates files. Set this to `Storage.disk` too, so that the history makes room for them. */
-  creator: Pick<Disk, 'open'>;
+export abstract class GuardedDisk implements Disk {
+  protected readonly unguarded: Disk;
   protected readonly own: string;
 
-  constructor(disk: Disk, dataDir: string) {
+  constructor(disk: Disk, directory: string) {
     this.unguarded = disk;
-    this.creator = disk;
-    this.own = pathsOf(dataDir).own;
+    this.own = directory;
+  }
+
+  protected abstract isInPlace(): Promise<boolean>;
+
+  /** The disk that creates files. */
+  protected get creator(): Pick<Disk, 'open'> {
+    return this.unguarded;
   }
 
   async open(path: string, mode: OpenMode): Promise<DiskFile> {
@@ -83,5 +82,35 @@ export class DataDirGuardedDisk implements Disk {
     if (path === undefined || (await this.isInPlace())) return;
     const message = `cannot change ${path}: ${own} was removed, emptied, unmounted or replaced`;
     throw new DiskError('ENOENT', path, message);
+  }
+}
+
+/**
+ * The disk for everything in a server but its storage. Storage writes through open descriptors,
+ * whereas small files are written by path, and the path may lead to other data by now. This disk
+ * therefore changes nothing in `<dataDir>/quoll` unless that is the directory that storage opened.
+ */
+export class DataDirGuardedDisk extends GuardedDisk {
+  /** The storage that was opened last, even if it has closed. Null before the first. */
+  private storage: Storage | null = null;
+
+  constructor(disk: Disk, dataDir: string) {
+    super(disk, pathsOf(dataDir).own);
+  }
+
+  /** Storage gets the underlying disk, because it decides by itself what it may restore. */
+  async openStorage(options: StorageOptions): Promise<Storage> {
+    this.storage = await openStorage(this.unguarded, options);
+    return this.storage;
+  }
+
+  /** A start writes files before it opens storage, when there is no directory to compare with. */
+  protected isInPlace(): Promise<boolean> {
+    return this.storage === null ? Promise.resolve(true) : this.storage.isInPlace();
+  }
+
+  /** The history makes room for the files that storage's disk creates. */
+  protected override get creator(): Pick<Disk, 'open'> {
+    return this.storage?.disk ?? this.unguarded;
   }
 }

@@ -15,7 +15,14 @@ import { NodeClock } from '../../io/node/clock.ts';
 import { NodeDisk } from '../../io/node/disk.ts';
 import { writeJoined } from '../directory/joined.ts';
 import { writePublishedLine } from '../directory/published-line.ts';
-import { adopt, append, entriesBehind, recover } from '../storage.test-helper.ts';
+import {
+  adopt,
+  append,
+  entriesBehind,
+  readAll,
+  recover,
+  storageOptions,
+} from '../storage.test-helper.ts';
 import { DataDirGuardedDisk } from './guarded-disk.ts';
 
 const BODY = new Uint8Array(100).fill(7);
@@ -29,9 +36,10 @@ async function opened() {
   onTestFinished(() => rmSync(top, { recursive: true, force: true }));
   const dataDir = `${top}/data`;
   const open = () => recover(new NodeDisk(), { dataDir });
-  const { storage } = await open();
+  const disk = new DataDirGuardedDisk(new NodeDisk(), dataDir);
+  const { storage } = await readAll(await disk.openStorage(storageOptions({ dataDir })));
   await append(storage, [BODY, BODY]);
-  return { storage, files: storage.neededFiles, dataDir, own: `${dataDir}/quoll`, open };
+  return { storage, disk, files: storage.neededFiles, dataDir, own: `${dataDir}/quoll`, open };
 }
 
 it('restores deleted superblocks, and later promises reach the new files', async () => {
@@ -76,9 +84,7 @@ it('restores nothing into a copy that has replaced its directory', async () => {
 });
 
 it('small files go only into the directory that storage opened, also after it closed', async () => {
-  const { storage, dataDir, own } = await opened();
-  const disk = new DataDirGuardedDisk(new NodeDisk(), dataDir);
-  disk.isInPlace = () => storage.isInPlace();
+  const { storage, disk, dataDir, own } = await opened();
   const refusal = { code: 'ENOENT', message: expect.stringContaining('unmounted or replaced') };
   renameSync(own, `${own}.old`);
   await expect(writeJoined(disk, dataDir, ['zk1:2888'])).rejects.toMatchObject(refusal);
@@ -99,9 +105,7 @@ it('small files go only into the directory that storage opened, also after it cl
 });
 
 it('small files are written while deleted superblocks can still be restored', async () => {
-  const { storage, dataDir, own } = await opened();
-  const disk = new DataDirGuardedDisk(new NodeDisk(), dataDir);
-  disk.isInPlace = () => storage.isInPlace();
+  const { storage, disk, dataDir, own } = await opened();
   for (const name of readdirSync(own)) if (name.startsWith('superblock')) rmSync(`${own}/${name}`);
   await writePublishedLine(disk, dataDir, 'zk1');
   expect(readdirSync(own)).toContain('published-line');

@@ -48,7 +48,7 @@ export class Retention implements Reclaimable {
   readonly holds: LogHolds;
   removals = 0;
   /** Closes files that a purge has removed. */
-  closeRemoved: () => Promise<void> = async () => {};
+  private readonly closeRemoved: () => Promise<void>;
   private readonly parts: StorageParts;
   private readonly snapshots: Snapshots;
   private readonly log: LogWriter;
@@ -72,7 +72,9 @@ export class Retention implements Reclaimable {
     log: LogWriter,
     files: MissingFileRestorer,
     undoEndSlot: number,
+    closeRemoved: () => Promise<void>,
   ) {
+    this.closeRemoved = closeRemoved;
     this.files = files;
     this.parts = parts;
     this.snapshots = snapshots;
