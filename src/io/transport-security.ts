@@ -42,6 +42,16 @@ export interface Rehearsal {
   readonly dialsPeers: boolean;
 }
 
+/** The other servers, as the running role knows them. */
+export interface QuorumPeers {
+  /** The hosts of all server lines. */
+  readonly memberHosts: readonly string[];
+  /** The ids of the connected peers with which a new handshake fails. */
+  readonly failingPeers: readonly number[];
+  /** The certificates or passwords between servers have changed or expired. */
+  credentialsChanged(): void;
+}
+
 /** The networks that TLS and quorum authentication provide. `src/security` implements them. */
 export interface TransportSecurity {
   /** `unified` accepts TLS and plaintext. */
@@ -49,16 +59,14 @@ export interface TransportSecurity {
   readonly quorumTls: QuorumTls | null;
   /** A reload of the JAAS file replaces it. */
   readonly quorumAuth: PeerHandshake | null;
-  /** The runtime sets this to the hosts of all server lines. */
-  memberHosts: () => readonly string[];
-  /** The runtime sets this to the ids of the connected peers with which a new handshake fails. */
-  failingPeers: () => readonly number[];
-  /** Called when the certificates or passwords between servers change or expire. */
-  onPeerCredentialsChanged: () => void;
-  /** Called with the clients' SASL passwords, by user, when the JAAS file has been reloaded. */
-  onClientPasswords: (users: ReadonlyMap<string, string>) => void;
+  /** Null until a role starts. */
+  readonly peers: QuorumPeers | null;
   /** Whether the last reload has refused a file. */
   readonly hasFailedReload: boolean;
+  /** Each role replaces the peers of the previous one. */
+  setPeers(peers: QuorumPeers): void;
+  /** Calls `listener` with the clients' SASL passwords, by user, when the JAAS file is reloaded. */
+  onClientPasswords(listener: (users: ReadonlyMap<string, string>) => void): void;
   status(service: 'client' | 'quorum'): TlsStatus | null;
   /** Finds what ZooKeeper accepts and this server would not, by real handshakes where it can. */
   rehearse(rehearsal: Rehearsal): Promise<Finding[]>;

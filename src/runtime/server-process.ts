@@ -81,7 +81,7 @@ export class ServerProcess implements RunningServer {
     this.status.report(certificateExpiry(this.status, io.clock));
     this.status.report(() => reloadFailures(this.io));
     this.status.report(() => {
-      const servers = io.security?.failingPeers() ?? [];
+      const servers = io.security?.peers?.failingPeers ?? [];
       return servers.length === 0 ? [] : [{ code: 'peer-handshake-failed', servers }];
     });
     this.status.report(() =>
@@ -212,7 +212,7 @@ export class ServerProcess implements RunningServer {
     const { secrets, gssapi, security } = this.io;
     if (sasl !== null) {
       const service = await SaslService.open(sasl, secrets, gssapi);
-      if (security !== undefined) security.onClientPasswords = (users) => service.setUsers(users);
+      security?.onClientPasswords((users) => service.setUsers(users));
       this.io = { ...this.io, sasl: service };
     }
     this.io = await withArchiveKeys(this.config, this.io);

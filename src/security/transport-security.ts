@@ -3,6 +3,7 @@ import type { FileReloader } from '../io/file-reloader.ts';
 import type { Gssapi } from '../io/gssapi.ts';
 import type {
   PeerHandshake,
+  QuorumPeers,
   QuorumTls,
   Rehearsal,
   TlsStatus,
@@ -60,10 +61,10 @@ class NodeTransportSecurity implements TransportSecurity {
   clients: TransportSecurity['clients'] = null;
   quorumTls: QuorumTls | null = null;
   quorumAuth: PeerHandshake | null = null;
-  memberHosts: () => readonly string[] = () => [];
-  failingPeers: () => readonly number[] = () => [];
-  onPeerCredentialsChanged: () => void = () => {};
-  onClientPasswords: TransportSecurity['onClientPasswords'] = () => {};
+  peers: QuorumPeers | null = null;
+  /** Stands in for the hosts of `peers` while a take-over rehearses, before it has server lines. */
+  private rehearsedHosts: readonly string[] | null = null;
+  private readonly passwordListeners: ((users: ReadonlyMap<string, string>) => void)[] = [];
   private jaas: FileReloader | null = null;
   private readonly services = new Map<'client' | 'quorum', TlsService>();
   private readonly config: Config;
@@ -84,13 +85,14 @@ class NodeTransportSecurity implements TransportSecurity {
     { quorumTls: tls, quorumAuth, timeouts }: Config,
     io: SecurityIo,
   ): Promise<void> {
-    const memberHosts = (): readonly string[] => this.memberHosts();
+    const memberHosts = (): readonly string[] =>
+      this.rehearsedHosts ?? this.peers?.memberHosts ?? [];
     if (tls !== null) {
       const service = new TlsService(await TlsContext.open(tls, io), io, QUORUM_HANDSHAKES_MAX);
       this.services.set('quorum', service);
       for (const context of service.context.both) {
-        context.onReloaded = () => this.onPeerCredentialsChanged();
-        context.onExpired = () => this.onPeerCredentialsChanged();
+        context.onReloaded = () => this.peers?.credentialsChanged();
+        context.onExpired = () => this.peers?.credentialsChanged();
       }
       this.quorumTls = quorumTls(
         tls,
@@ -122,6 +124,14 @@ class NodeTransportSecurity implements TransportSecurity {
     });
   }
 
+  setPeers(peers: QuorumPeers): void {
+    this.peers = peers;
+  }
+
+  onClientPasswords(listener: (users: ReadonlyMap<string, string>) => void): void {
+    this.passwordListeners.push(listener);
+  }
+
   status(service: 'client' | 'quorum'): TlsStatus | null {
     return this.services.get(service)?.status ?? null;
   }
@@ -137,11 +147,9 @@ class NodeTransportSecurity implements TransportSecurity {
       findings.push(...(await rehearseQuorumTls(tls, quorum.context, rehearsal, clock)));
     }
     if (auth?.isDialled && this.quorumAuth !== null) {
-      const { memberHosts } = this;
-      // A take-over rehearses before the runtime has passed on its server lines.
-      this.memberHosts = () => [...rehearsal.ownHosts, ...rehearsal.peers.map(({ host }) => host)];
+      this.rehearsedHosts = [...rehearsal.ownHosts, ...rehearsal.peers.map(({ host }) => host)];
       findings.push(...(await rehearseQuorumAuth(auth, this.quorumAuth, rehearsal, gssapi)));
-      this.memberHosts = memberHosts;
+      this.rehearsedHosts = null;
     }
     return findings;
   }
@@ -159,9 +167,9 @@ class NodeTransportSecurity implements TransportSecurity {
   }
 
   private usePasswords({ clients, peers }: JaasPasswords): void {
-    if (clients !== null) this.onClientPasswords(clients);
+    if (clients !== null) for (const listener of this.passwordListeners) listener(clients);
     if (peers === null) return;
     this.quorumAuth = peerHandshake(passwordMechanism(peers));
-    this.onPeerCredentialsChanged();
+    this.peers?.credentialsChanged();
   }
 }

@@ -44,7 +44,7 @@ class Blank {
       logger: { ...silentLogger, info: note, warn: note },
       ...peerTime(() => clock.monotonicMs()),
     };
-    this.listener = new PeerListener(this.io, id);
+    this.listener = new PeerListener(this.io, id, null);
     stops.push(() => this.listener.close());
   }
 
@@ -192,7 +192,7 @@ describe('empty replicas', () => {
       voterSpec: { ...SIZES, voters: [1, 2].map((id) => ({ id, ...ONE_VOTE })) },
       io,
       clock,
-      listener: new PeerListener(io, 1),
+      listener: new PeerListener(io, 1, null),
       serverId: 1,
       identity: identityOf(1),
       line: '',

@@ -61,7 +61,7 @@ export class TestVoter {
     this.id = id;
     this.turn = new EventLoopTurn(clock);
     const io = { ...world.io, network, turn: this.turn };
-    this.listener = new PeerListener(io, id);
+    this.listener = new PeerListener(io, id, null);
     const identity = new Uint8Array(16).fill(id);
     const refuse = ({ clusterId }: Hello) => {
       this.connections++;

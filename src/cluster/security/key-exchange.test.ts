@@ -41,7 +41,7 @@ function cluster(isSecure = true) {
   const restart = (serverId: number) => {
     stops.get(serverId)?.();
     const ring = new KeyRing(clock, secrets);
-    const listener = new PeerListener(io, serverId);
+    const listener = new PeerListener(io, serverId, null);
     const onChange = () =>
       keys.set(
         serverId,

@@ -27,11 +27,12 @@ async function pair({ isSecondOld = false } = {}) {
       authFailures: new AuthFailureTracker(nowMs),
       ...peerTime(nowMs),
     };
-    const listener = new PeerListener(io, serverId);
-    listener.authorize = () => {
-      peers.hellos++;
-      return peers.refusal;
-    };
+    const listener = new PeerListener(io, serverId, {
+      authorize: () => {
+        peers.hellos++;
+        return peers.refusal;
+      },
+    });
     await listener.open(addressOf(serverId).host, 1);
     if (serverId === 1 || !isSecondOld)
       checks.push(new NewCredentialsCheck({ io, clock, listener, serverId, isDynamic: false }));

@@ -1,3 +1,4 @@
+import { assert } from '../../base/assert.ts';
 import type { ServerConfig } from '../../config/server-config.ts';
 import type { Ciphers } from '../../io/ciphers.ts';
 import type { Clock } from '../../io/clock.ts';
@@ -5,13 +6,14 @@ import { LogRateLimiter } from '../../io/log-rate-limiter.ts';
 import type { Logger } from '../../io/logger.ts';
 import type { Network, Stream } from '../../io/network.ts';
 import type { Secrets } from '../../io/secrets.ts';
-import type { PeerHandshake, TransportSecurity } from '../../io/transport-security.ts';
+import type { PeerHandshake, QuorumPeers, TransportSecurity } from '../../io/transport-security.ts';
 import type { NamedServer } from '../../protocol/ensemble-text.ts';
 import { isWildcardHost } from '../../protocol/server-line.ts';
 import type { Membership } from '../../state/membership.ts';
 import { HOST_REFUSAL } from '../transport/auth-failure-tracker.ts';
 import { type Hello, Purpose } from '../transport/hello.ts';
 import type { KeyFile } from '../transport/key-file.ts';
+import type { PeerAuthorizer } from '../transport/listener.ts';
 import { authenticatedNetwork } from './authenticated-network.ts';
 import {
   GossipKeyExchange,
@@ -46,16 +48,25 @@ export interface PeerSecurityIo {
 type Config = Pick<ServerConfig, 'quorumTls' | 'quorumAuth'>;
 type KeyListener = (keys: readonly Uint8Array[]) => void;
 
+/** What a role knows of its ensemble, apart from the log. Both may change while it runs. */
+interface ConfiguredServers {
+  readonly servers: readonly NamedServer[];
+  /** Whether the addresses in the log may be dialled. */
+  readonly trustsLog: boolean;
+}
+
 /** Applies `sslQuorum` and `quorum.auth.*` to the quorum port and to gossip. */
-export class PeerSecurity {
+export class PeerSecurity implements PeerAuthorizer, QuorumPeers {
   private readonly config: Config;
   private readonly io: PeerSecurityIo;
   private readonly isDialled: boolean;
   private readonly ring: KeyRing;
   private readonly warnings: LogRateLimiter;
   private readonly listeners = new Set<KeyListener>();
-  private servers: () => readonly NamedServer[] = () => [];
-  private membership: () => Membership | null = () => null;
+  /** Null until `start`. A take-over tries its credentials before that. */
+  private configured: ConfiguredServers | null = null;
+  /** Null until the log has been recovered. */
+  private membership: (() => Membership | null) | null = null;
   private exchange: GossipKeyExchange | null = null;
   private check: NewCredentialsCheck | null = null;
 
@@ -65,9 +76,7 @@ export class PeerSecurity {
     this.isDialled = [config.quorumTls, config.quorumAuth].some((layer) => layer?.isDialled);
     this.ring = new KeyRing(io.clock, io.secrets);
     this.warnings = new LogRateLimiter(io.clock, LOG_EVERY_MS);
-    io.security.memberHosts = () => this.members().map(({ host }) => host);
-    io.security.failingPeers = () => this.check?.failingPeers ?? [];
-    io.security.onPeerCredentialsChanged = () => this.check?.credentialsChanged();
+    io.security.setPeers(this);
     io.keyFile?.onKeys(() => this.notify());
   }
 
@@ -83,6 +92,18 @@ export class PeerSecurity {
 
   get dialsTls(): boolean {
     return this.config.quorumTls?.isDialled ?? false;
+  }
+
+  get memberHosts(): string[] {
+    return this.members().map(({ host }) => host);
+  }
+
+  get failingPeers(): readonly number[] {
+    return this.check?.failingPeers ?? [];
+  }
+
+  credentialsChanged(): void {
+    this.check?.credentialsChanged();
   }
 
   onKeys(listener: KeyListener): () => void {
@@ -122,18 +143,16 @@ export class PeerSecurity {
   /** Call before the listener opens. */
   start(
     role: Pick<GossipKeyExchangeOptions, 'io' | 'listener' | 'serverId' | 'isDynamic'>,
-    servers: () => readonly NamedServer[],
-    trustsLog: () => boolean = () => true,
+    configured: ConfiguredServers,
   ): void {
-    this.servers = servers;
-    role.listener.authorize = (hello, stream) => this.authorize(hello, stream);
+    this.configured = configured;
     this.check = new NewCredentialsCheck({ ...role, clock: this.io.clock });
     this.exchange = new GossipKeyExchange({
       ...role,
       clock: this.io.clock,
       ring: this.ring,
       monitor: this.check,
-      members: () => this.members(trustsLog()),
+      members: () => this.members(configured.trustsLog),
       onChange: () => this.notify(),
     });
   }
@@ -151,7 +170,9 @@ export class PeerSecurity {
   }
 
   /** A trusted certificate is not a role: to act as a member, it must name that member's host. */
-  private authorize({ serverId, purpose }: Hello, stream: Stream): string | null {
+  authorize({ serverId, purpose }: Hello, stream: Stream): string | null {
+    // Without the server lines, no id would have an owner, and any certificate would pass.
+    assert(this.configured !== null, 'the quorum port has opened before its security has started');
     const matchesHost = stream.credentials?.matchesHost;
     const isChecked =
       this.io.security.quorumTls?.verifiesCallers && !OBSERVER_PURPOSES.includes(purpose);
@@ -164,8 +185,8 @@ export class PeerSecurity {
 
   /** From both the files and the log, which differ while a server moves. */
   private members(withLog = true): MemberAddress[] {
-    const logged = withLog ? (this.membership()?.members ?? []) : [];
-    return [...this.servers(), ...logged].flatMap(({ id, addresses }) =>
+    const logged = withLog ? (this.membership?.()?.members ?? []) : [];
+    return [...(this.configured?.servers ?? []), ...logged].flatMap(({ id, addresses }) =>
       addresses
         .filter(({ host }) => !isWildcardHost(host))
         .map(({ host, quorumPort }) => ({ serverId: id, host, port: quorumPort })),

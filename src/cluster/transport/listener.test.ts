@@ -46,7 +46,7 @@ async function listening(greeting: Partial<Hello> = {}, logger: Logger = silentL
   const turn = new EventLoopTurn(clock);
   const nowMs = (): number => clock.monotonicMs();
   const io = { network, checksums: new NodeChecksums(), turn, logger, ...peerTime(nowMs) };
-  const listener = new PeerListener(io, 1);
+  const listener = new PeerListener(io, 1, null);
   await listener.open(undefined, 1);
   const note = { clusterId: new Uint8Array(16), creatorId: 1, membershipText: '', genesis: null };
   serveJoining(listener, () => note);

@@ -13,6 +13,11 @@ import type { PeerTimeouts } from './peer-timeouts.ts';
 /** Handles a hello. Returns a handler, a reason for refusal, or null if it has already replied. */
 export type Acceptance = (hello: Greeting, frames: FrameStream) => FrameHandler | string | null;
 
+export interface PeerAuthorizer {
+  /** Returns the reason if the caller's credentials do not permit this hello. */
+  authorize(hello: Greeting, stream: Stream): string | null;
+}
+
 export interface PeerIo {
   readonly network: Network;
   /** TCP without the handshakes of `network`. Absent: that has none. */
@@ -53,12 +58,11 @@ const UNIDENTIFIED_MAX = 64;
 
 /** The peer port. Dispatches each connection by the purpose in its hello. */
 export class PeerListener {
-  /** Returns the reason if the caller's credentials do not permit this hello. */
-  authorize: (hello: Greeting, stream: Stream) => string | null = () => null;
   /** A hello has arrived, so other servers can reach this port. */
   hasBeenCalled = false;
   private readonly io: PeerIo;
   private readonly serverId: number;
+  private readonly authorizer: PeerAuthorizer | null;
   /** The handler of incoming connections for each `Purpose`. */
   private readonly acceptances = new Map<number, Acceptance>();
   /** The connections that have not sent their hello yet. */
@@ -70,7 +74,9 @@ export class PeerListener {
   private readonly quietUntilMs = new Map<string, number>();
   private readonly sockets: ListenerSet;
 
-  constructor(io: PeerIo, serverId: number) {
+  /** `authorizer` is null if callers have no credentials, because quorum TLS and SASL are off. */
+  constructor(io: PeerIo, serverId: number, authorizer: PeerAuthorizer | null) {
+    this.authorizer = authorizer;
     this.io = io;
     this.serverId = serverId;
     this.sockets = new ListenerSet(io.network, (stream) => this.accept(stream));
@@ -120,6 +126,10 @@ export class PeerListener {
   async close(): Promise<void> {
     for (const frames of [...this.unidentified, ...this.known.keys()]) frames.destroy();
     await this.sockets.close();
+  }
+
+  private authorize(hello: Greeting, stream: Stream): string | null {
+    return this.authorizer === null ? null : this.authorizer.authorize(hello, stream);
   }
 
   private accept(stream: Stream): FrameStream | null {

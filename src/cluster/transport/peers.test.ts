@@ -114,7 +114,7 @@ async function side(
     level,
     ...peerTime(nowMs),
   };
-  const listener = new PeerListener(io, id);
+  const listener = new PeerListener(io, id, null);
   await listener.open('127.0.0.1', 0);
   const identity = new Uint8Array(16).fill(id);
   const peers = new PeerConnections({

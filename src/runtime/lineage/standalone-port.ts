@@ -32,7 +32,7 @@ export async function openStandalonePort(
   if (own === undefined || (await readAncestors(io, config.dataDir)).length === 0) return null;
   const { id: serverId } = own;
   const peerIo = createPeerIo(io, config.timeouts);
-  const listener = new PeerListener(peerIo, serverId);
+  const listener = new PeerListener(peerIo, serverId, io.peerSecurity ?? null);
   const peerPoll = new PeerPoll(
     { peerIo, serverId, identity: io.secrets.randomBytes(16) },
     io.clock,
@@ -46,7 +46,7 @@ export async function openStandalonePort(
   );
   io.peerSecurity?.start(
     { io: createPeerIo(io, config.timeouts, true), listener, serverId, isDynamic: false },
-    () => [own],
+    { servers: [own], trustsLog: true },
   );
   await lineage.load();
   listener.serve(Purpose.messages, (hello) => {

@@ -47,7 +47,7 @@ export abstract class ReplicatedRole {
     this.dataDir = dataDir;
     const peerIo = createPeerIo(io, config.timeouts);
     this.peerIo = { ...peerIo, network: notingNameFailures(peerIo.network, this.unresolvedHosts) };
-    this.listener = new PeerListener(this.peerIo, config.serverId);
+    this.listener = new PeerListener(this.peerIo, config.serverId, io.peerSecurity ?? null);
     this.startWait = new StartWait(this.peerIo.timeouts.configured, this.peerIo.nowMs);
     this.peerPoll = new PeerPoll(this, io.clock);
     this.logHold = new LogHoldClient(this.peerIo, io.clock);
@@ -117,8 +117,7 @@ export abstract class ReplicatedRole {
         serverId,
         isDynamic,
       },
-      () => this.servers,
-      () => this.trustsLog,
+      this,
     );
   }
 
