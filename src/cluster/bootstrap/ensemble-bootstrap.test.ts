@@ -10,6 +10,7 @@ import { PeerPoll } from '../peer-poll.ts';
 import { PeerListener } from '../transport/listener.ts';
 import { NamedNetwork, NO_CHECKSUMS } from '../transport/named-network.test-helper.ts';
 import { peerTime } from '../transport/peer-timeouts.test-helper.ts';
+import { WITHOUT_DATA } from './ensemble-bootstrap.test-helper.ts';
 import { EnsembleBootstrap, ReplacedError } from './ensemble-bootstrap.ts';
 import { type ReportedEnsemble, serveBootstrap } from './note.ts';
 
@@ -72,6 +73,7 @@ class Blank {
     const self = { peerIo: this.io, serverId: this.id, identity: identityOf(this.id) };
     const peerPoll = new PeerPoll(self, this.clock);
     const bootstrap = new EnsembleBootstrap({
+      ...WITHOUT_DATA,
       peerPoll,
       voterSpec: { ...SIZES, voters: [this, ...others].map(({ id }) => ({ id, ...ONE_VOTE })) },
       io: this.io,
@@ -155,11 +157,15 @@ describe('empty replicas', () => {
       ensembleOf([1, 1, true]),
     ]) {
       const [one, two] = await twoBlanks();
-      serveBootstrap(one.listener, () => ({
-        identity: identityOf(1),
-        text: 'whatever',
-        ensemble: members,
-      }));
+      serveBootstrap(
+        one.listener,
+        () => ({
+          identity: identityOf(1),
+          text: 'whatever',
+          ensemble: members,
+        }),
+        () => {},
+      );
       expect(await two.bootstrap([one]).enter()).toMatchObject({ kind: 'enter', from: 1 });
     }
   });
@@ -188,6 +194,7 @@ describe('empty replicas', () => {
       ...peerTime(nowMs),
     };
     const bootstrap = new EnsembleBootstrap({
+      ...WITHOUT_DATA,
       peerPoll: new PeerPoll({ peerIo: io, serverId: 1, identity: identityOf(1) }, clock),
       voterSpec: { ...SIZES, voters: [1, 2].map((id) => ({ id, ...ONE_VOTE })) },
       io,
@@ -212,7 +219,11 @@ describe('empty replicas', () => {
   it('refuse to join if another replica has their id, because they lack its votes', async () => {
     const [one, two] = await twoBlanks();
     const ensemble = ensembleOf([1, 1, true], [2, 22, true]);
-    serveBootstrap(one.listener, () => ({ identity: identityOf(1), text: 'whatever', ensemble }));
+    serveBootstrap(
+      one.listener,
+      () => ({ identity: identityOf(1), text: 'whatever', ensemble }),
+      () => {},
+    );
     await expect(two.bootstrap([one]).enter()).rejects.toThrow(ReplacedError);
   });
 
@@ -244,7 +255,11 @@ describe('empty replicas', () => {
     const ensemble = ensembleOf([1, 11, true], [2, 22, true], [3, 3, false]);
     let asked = 0;
     const note = { identity: identityOf(3), text: 'the same', ensemble };
-    serveBootstrap(three.listener, () => (++asked > 3 ? note : null));
+    serveBootstrap(
+      three.listener,
+      () => (++asked > 3 ? note : null),
+      () => {},
+    );
     void two.bootstrap([one]).enter();
     await expect(one.bootstrap([two], 'the same', [three]).enter()).rejects.toThrow(ReplacedError);
   });
@@ -278,7 +293,11 @@ describe('empty replicas', () => {
         hasAnswered = true;
       },
     );
-    serveBootstrap(three.listener, () => ({ ...note, ensemble: latest }));
+    serveBootstrap(
+      three.listener,
+      () => ({ ...note, ensemble: latest }),
+      () => {},
+    );
     two.reaches(three, () => hasAnswered);
     expect(await two.bootstrap([one, three]).enter()).toMatchObject({ kind: 'enter', from: 3 });
   });

@@ -1,5 +1,6 @@
 import { errorOf } from '../../base/error-of.ts';
 import type { Clock } from '../../io/clock.ts';
+import { withResolvers } from '../../io/resolvers.ts';
 import { SCHEDULE } from '../../io/schedule.ts';
 import { startTask } from '../../io/scheduler.ts';
 import { SERVERS_MAX } from '../../protocol/server-id.ts';
@@ -45,11 +46,12 @@ export interface EnsembleBootstrapOptions extends EmptyServer {
   readonly peerPoll: PeerPoll;
   readonly line: string;
   readonly others: readonly PeerAddress[];
-  /** Durably gives up the right to cancel a take-over. Absent: there is none. */
-  readonly commit?: (() => Promise<void>) | undefined;
-  readonly gate?: CreationGate | null;
+  /** Durably gives up the right to cancel a take-over. Null if there is none. */
+  readonly commit: (() => Promise<void>) | null;
+  /** Null without an archive. */
+  readonly gate: CreationGate | null;
   /** Whether the directory is formatted already. If so, it cannot take a restored state. */
-  readonly isFormatted?: boolean;
+  readonly isFormatted: boolean;
 }
 
 /** Polls the peers of an empty server, and carries out `planJoin`. */
@@ -72,13 +74,12 @@ export class EnsembleBootstrap {
   private rounds = 0;
   private isOver = false;
   private stopAsking: (() => void) | null = null;
-  /** Ends the bootstrap with its result or an error. */
-  private settle: (result: BootstrapDecision | Error) => void = () => {};
+  private readonly outcome = withResolvers<BootstrapDecision>();
 
   constructor(options: EnsembleBootstrapOptions) {
     this.options = options;
     this.startedMs = options.io.nowMs();
-    this.commitment = options.commit === undefined ? Commitment.committed : Commitment.none;
+    this.commitment = options.commit === null ? Commitment.committed : Commitment.none;
   }
 
   /** Polls all peers until this server can create an ensemble or join one. */
@@ -100,15 +101,15 @@ export class EnsembleBootstrap {
       this.ask();
       return NOT_READY;
     });
-    return new Promise((resolve, reject) => {
-      this.settle = (result) => {
-        this.stop();
-        if (result instanceof Error) reject(result);
-        else resolve(result);
-      };
-      this.stopAsking = startTask(clock, 'bootstrap', () => this.ask());
-      this.ask();
-    });
+    this.stopAsking = startTask(clock, 'bootstrap', () => this.ask());
+    this.ask();
+    return this.outcome.promise;
+  }
+
+  private settle(result: BootstrapDecision | Error): void {
+    this.stop();
+    if (result instanceof Error) this.outcome.reject(result);
+    else this.outcome.resolve(result);
   }
 
   stop(): void {
@@ -193,7 +194,7 @@ export class EnsembleBootstrap {
   }
 
   private wait({ reason, request, servers, detail }: BootstrapWait, facts: JoinFacts): void {
-    const { gate, serverId: server, isFormatted = false } = this.options;
+    const { gate, serverId: server, isFormatted } = this.options;
     if (request !== undefined) gate?.request({ ...request, isFormatted });
     if (reason === 'commitment') this.advanceCommitment(facts);
     if (reason === 'seeds')
@@ -218,7 +219,7 @@ export class EnsembleBootstrap {
   /** Each step ends with a round of requests, which makes the waiting peers ask in turn. */
   private advanceCommitment(facts: JoinFacts): void {
     const { commit, clock } = this.options;
-    if (commit === undefined || this.isCommitting) return;
+    if (commit === null || this.isCommitting) return;
     if (this.commitment === Commitment.none) {
       this.commitment = Commitment.agreed;
       clock.after(0, () => this.ask());

@@ -4,6 +4,7 @@ import { SimClock } from '../../io/memory/clock.ts';
 import { PeerPoll } from '../peer-poll.ts';
 import { PeerRpcClient } from '../transport/peer-rpc-client.ts';
 import { peerTime } from '../transport/peer-timeouts.test-helper.ts';
+import { WITHOUT_DATA } from './ensemble-bootstrap.test-helper.ts';
 import { EnsembleBootstrap } from './ensemble-bootstrap.ts';
 
 afterEach(() => vi.restoreAllMocks());
@@ -26,6 +27,7 @@ async function creates(
   const self = { ...note, serverId: 1, io, peerIo: io, clock };
   const decided = vi.fn();
   const bootstrap = new EnsembleBootstrap({
+    ...WITHOUT_DATA,
     ...self,
     peerPoll: new PeerPoll(self as never, clock),
     listener: { serve: () => {} },

@@ -63,7 +63,7 @@ export interface ReportedEnsemble {
 export function serveBootstrap(
   listener: PeerListener,
   note: () => BootstrapNote | null,
-  onNonMember: (hello: Hello) => void = () => {},
+  onNonMember: (hello: Hello) => void,
 ): void {
   listener.serve(Purpose.bootstrap, (hello, frames) => {
     onNonMember(hello);

@@ -142,13 +142,13 @@ export class Machine {
       metaAt: () => this.meta,
       anchor: options.anchor ?? anchorOf([], 0),
       onFailed: (error) => this.failures.push(error),
+      onDeliveries: (entries, after) => {
+        this.delivered.push(...entries);
+        this.afters.push(after.slot);
+      },
+      onFetchFrom: ({ id }) => this.fetches.push(id),
+      onChange: (change) => this.changes.push(change),
     });
-    this.driver.onDeliveries = (entries, after) => {
-      this.delivered.push(...entries);
-      this.afters.push(after.slot);
-    };
-    this.driver.onFetchFrom = ({ id }) => this.fetches.push(id);
-    this.driver.onChange = (change) => this.changes.push(change);
     await this.driver.start();
   }
 

@@ -58,6 +58,11 @@ export interface DriverOptions {
   readonly metaAt: (port: number) => Meta;
   /** The last entry of the local log. */
   readonly anchor: Anchor;
+  /** The next slots, each once and in order. */
+  readonly onDeliveries: (entries: readonly DeliveredEntry[], after: Anchor) => void;
+  /** No neighbour has the next slot any more, but this member has. */
+  readonly onFetchFrom: (member: GossipMember) => void;
+  readonly onChange: (change: MemberChange) => void;
   /** The driver has stopped after an internal error or a disk error. */
   readonly onFailed: (error: Error) => void;
 }
@@ -76,9 +81,6 @@ interface Running {
  * stops only the driver, never the server.
  */
 export class GossipDriver implements Flushable {
-  onDeliveries: (entries: readonly DeliveredEntry[], after: Anchor) => void = () => {};
-  onFetchFrom: (member: GossipMember) => void = () => {};
-  onChange: (change: MemberChange) => void = () => {};
   packetsReceived = 0;
   packetsSent = 0;
   private readonly options: DriverOptions;
@@ -372,10 +374,10 @@ export class GossipDriver implements Flushable {
     if (changes.length > 0 && this.publisher.setReaders(hasReaders(gossip))) {
       this.options.io.turn.add(this);
     }
-    for (const change of changes) this.onChange(change);
+    for (const change of changes) this.options.onChange(change);
     this.deliver(deliveries);
     const source = fetchFrom === null ? undefined : gossip.find(fetchFrom);
-    if (source !== undefined) this.onFetchFrom(source);
+    if (source !== undefined) this.options.onFetchFrom(source);
   }
 
   /** Delivers each contiguous run separately. The slots in a gap arrived by another route. */
@@ -387,7 +389,7 @@ export class GossipDriver implements Flushable {
       if (entry === null) continue;
       const last = run.at(-1);
       if (after !== null && last?.slot !== entry.slot - 1) {
-        this.onDeliveries(run, after);
+        this.options.onDeliveries(run, after);
         run = [];
         after = null;
       }
@@ -397,7 +399,7 @@ export class GossipDriver implements Flushable {
     const last = run.at(-1);
     if (after === null || last === undefined) return;
     this.publisher.delivered(last);
-    this.onDeliveries(run, after);
+    this.options.onDeliveries(run, after);
   }
 
   private fail(error: unknown): void {

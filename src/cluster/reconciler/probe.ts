@@ -2,7 +2,7 @@ import type { Reader } from '../../base/reader.ts';
 import type { Peer } from '../../io/network.ts';
 import { LEVEL_SUPPORTED } from '../../state/ensemble.ts';
 import { decodeId } from '../../state/membership.ts';
-import { NEVER_USED, putUsed, takeUsed, type UsedAddresses } from '../admission/used-addresses.ts';
+import { putUsed, takeUsed, type UsedAddresses } from '../admission/used-addresses.ts';
 import { FrameType } from '../transport/frames.ts';
 import { type Hello, Purpose } from '../transport/hello.ts';
 import type { PeerIo, PeerListener } from '../transport/listener.ts';
@@ -32,26 +32,26 @@ export interface ProbeReply {
 
 export interface ProbeHooks {
   /** Called if the probe comes from the leader of an ensemble. */
-  readonly onLeader?: (hello: Hello) => void;
-  readonly configurationId?: () => number;
-  readonly used?: () => UsedAddresses;
+  readonly onLeader: (hello: Hello) => void;
+  readonly configurationId: () => number;
+  readonly used: () => UsedAddresses;
 }
 
 export function serveProbes(
   self: ProbeSender,
   clusterId: Uint8Array | null,
-  { onLeader, configurationId, used }: ProbeHooks = {},
+  { onLeader, configurationId, used }: ProbeHooks,
 ): void {
   self.listener.serve(Purpose.probe, (hello, frames) => {
-    if (hello.clusterId !== null) onLeader?.(hello);
+    if (hello.clusterId !== null) onLeader(hello);
     const writer = frames.begin(FrameType.probeReply);
     writer.raw(self.identity);
     writer.i32(self.peerIo.level ?? LEVEL_SUPPORTED);
     writer.bool(clusterId !== null);
     if (clusterId !== null) writer.raw(clusterId);
     writer.raw(self.process);
-    writer.f64(configurationId?.() ?? 0);
-    putUsed(writer, used?.() ?? NEVER_USED);
+    writer.f64(configurationId());
+    putUsed(writer, used());
     frames.end();
     return null;
   });

@@ -7,7 +7,7 @@ import { EventLoopTurn } from '../../replica/turn.ts';
 import { FrameType } from './frames.ts';
 import { decodeHello, Purpose } from './hello.ts';
 import { NamedNetwork, NO_CHECKSUMS } from './named-network.test-helper.ts';
-import { OutLink } from './out-link.ts';
+import { plainLink } from './out-link.test-helper.ts';
 import { peerTime } from './peer-timeouts.test-helper.ts';
 
 const IDENTITY = new Uint8Array(16).fill(3);
@@ -17,7 +17,7 @@ function linkTo(hosts: readonly string[]) {
   const network = new NamedNetwork(clock);
   const said: string[] = [];
   const warned: unknown[] = [];
-  const link = new OutLink({
+  const link = plainLink({
     io: {
       network,
       checksums: NO_CHECKSUMS,

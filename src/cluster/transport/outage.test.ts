@@ -7,7 +7,7 @@ import { AuthFailureTracker } from './auth-failure-tracker.ts';
 import { FrameType } from './frames.ts';
 import { Purpose } from './hello.ts';
 import { NamedNetwork, NO_CHECKSUMS } from './named-network.test-helper.ts';
-import { OutLink } from './out-link.ts';
+import { plainLink } from './out-link.test-helper.ts';
 import { peerTime } from './peer-timeouts.test-helper.ts';
 
 const IDENTITY = new Uint8Array(16).fill(3);
@@ -31,7 +31,7 @@ function opened(dialsTls = false) {
     }
   };
   setCut(false);
-  const link = new OutLink({
+  const link = plainLink({
     io: {
       network,
       plainNetwork: probes,

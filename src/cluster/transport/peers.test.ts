@@ -129,6 +129,11 @@ async function side(
     gate: OPEN_GATE,
     onCaller: () => {},
     fetch: () => {},
+    serverLines: undefined,
+    levelLimit: () => Number.POSITIVE_INFINITY,
+    extraMs: () => 0,
+    seenAt: () => [],
+    onArchived: () => {},
     hasDiskSpace: () => room.isThere,
   });
   const ears = new Ears();

@@ -50,7 +50,7 @@ export function createArchiver(
   const hasSilentPeer = (): boolean =>
     peers !== null && Math.min(peers.ownLevel, ...peers.levels.values()) < Level.archiveProgress;
   const requests = { requestSnapshot, requestEntry, announce, hasSilentPeer };
-  const archiver = new Archiver({
+  return new Archiver({
     source: { storage, serverId, checkpoint, preferred, isLeader, isApplying, ...requests },
     objects: openArchive(archive, config, io),
     clock: io.clock,
@@ -63,6 +63,4 @@ export function createArchiver(
     hostName: io.hostName ?? '',
     tuning: io.archiveTuning ?? ARCHIVE_TUNING,
   });
-  if (peers !== null) peers.onArchived = (name) => archiver.onAnnounced(name);
-  return archiver;
 }

@@ -1,5 +1,6 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import { utf8Encode } from '../../base/utf8.ts';
+import type { DriverOptions } from '../../cluster/gossip/driver.ts';
 import { load } from '../../config/load.test-helper.ts';
 import type { ServerConfig } from '../../config/server-config.ts';
 import type { Fact } from '../../gossip/member.ts';
@@ -89,6 +90,7 @@ function newAgent(config: ServerConfig = configOf(), role?: AgentOptions['role']
     applied: () => ({ slot: 0, hash: GENESIS_HASH }),
     clientPort: () => 2181,
     load: () => 0,
+    reader: null,
   });
   if (agent === null) throw new Error('no agent');
   return agent;
@@ -207,10 +209,11 @@ describe('the gossip agent', () => {
     const said = { status: 'alive', incarnation: 1, life: 1, counter: 1 } as const;
     const server = { ...said, id: 'aa', meta: own };
     const reader = { ...said, id: 'bb', meta: { ...own, role: 'observer', serverId: 0 } } as const;
+    const { onChange } = (agent.driver as unknown as { options: DriverOptions }).options;
     for (const kind of ['joined', 'updated', 'suspected', 'cleared', 'forgotten'] as const) {
-      agent.driver?.onChange({ kind, id: 'aa', incarnation: 1, member: server });
+      onChange({ kind, id: 'aa', incarnation: 1, member: server });
     }
-    agent.driver?.onChange({ kind: 'joined', id: 'bb', incarnation: 1, member: reader });
+    onChange({ kind: 'joined', id: 'bb', incarnation: 1, member: reader });
     expect(logged).toEqual([
       'gossip: member joined',
       'gossip: member suspected',

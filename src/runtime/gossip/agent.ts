@@ -1,12 +1,15 @@
 import type { Anchor } from '../../base/anchor.ts';
 import { hexOf } from '../../base/bytes.ts';
 import { parseAddress } from '../../cluster/gossip/address.ts';
-import { GossipDriver, type Incarnations } from '../../cluster/gossip/driver.ts';
-import type { DeliveredEntry } from '../../cluster/gossip/entries.ts';
+import {
+  type DriverOptions,
+  GossipDriver,
+  type Incarnations,
+} from '../../cluster/gossip/driver.ts';
 import { PeerTimeouts } from '../../cluster/transport/peer-timeouts.ts';
 import type { GossipConfig, ServerConfig } from '../../config/server-config.ts';
 import { isValidMeta } from '../../gossip/codec-facts.ts';
-import { type GossipMember, isRoot, type Meta } from '../../gossip/member.ts';
+import { isRoot, type Meta } from '../../gossip/member.ts';
 import { GOSSIP_TUNING } from '../../gossip/options.ts';
 import type { MemberChange, MemberChangeKind } from '../../gossip/output.ts';
 import { DiskError } from '../../io/disk.ts';
@@ -58,12 +61,17 @@ const CHANGE_MESSAGES: Readonly<Partial<Record<MemberChangeKind, string>>> = {
 /** The endpoint until the server has found its address. */
 const UNRESOLVED: GossipEndpoint = { listenHost: undefined, host: '', port: 0, bulkAddress: '' };
 
+/** A replica that gets the log by gossip. */
+export type GossipReader = Pick<DriverOptions, 'onDeliveries' | 'onFetchFrom'>;
+
 export interface AgentOptions {
   readonly config: ServerConfig;
   readonly io: AgentIo;
   readonly storage: Storage;
   readonly role: GossipRole;
   readonly replica: Replica;
+  /** Null unless this server is a dynamic observer. */
+  readonly reader: GossipReader | null;
   readonly membership: () => Membership | null;
   /** Everything up to here has been applied. */
   readonly applied: () => Anchor;
@@ -74,10 +82,6 @@ export interface AgentOptions {
 
 /** Runs gossip for one replica instance. Nothing waits for it, and its failures are not fatal. */
 export class GossipAgent {
-  /** The next slots, each once and in order, for a replica that reads by gossip. */
-  onDeliveries: (entries: readonly DeliveredEntry[], after: Anchor) => void = () => {};
-  /** Called when no neighbour has the next slot any more. */
-  onFetchFrom: (member: GossipMember) => void = () => {};
   /** Null until gossip has started, and after a failure. */
   driver: GossipDriver | null = null;
   private readonly options: AgentOptions;
@@ -244,7 +248,7 @@ export class GossipAgent {
   }
 
   private newDriver(endpoint: GossipEndpoint): GossipDriver {
-    const { io, storage, applied } = this.options;
+    const { io, storage, applied, reader } = this.options;
     const { network, checksums, clock, logger, secrets } = io;
     const { datagrams, ciphers = null } = io;
     const keys = (io.peerSecurity ?? io.keyFile)?.keys ?? [];
@@ -252,7 +256,7 @@ export class GossipAgent {
     if (datagrams === undefined) throw new Error('UDP is not available in this process');
     const nowMs = () => clock.monotonicMs();
     const timeouts = new PeerTimeouts(this.options.config.timeouts, nowMs);
-    const driver = new GossipDriver({
+    const driver: GossipDriver = new GossipDriver({
       // Gossip encrypts its own packets and streams.
       io: { network, checksums, turn: this.turn, logger, nowMs, timeouts },
       clock,
@@ -276,10 +280,10 @@ export class GossipAgent {
       },
       anchor: applied(),
       onFailed: (error) => this.failed(error),
+      onDeliveries: (entries, after) => reader?.onDeliveries(entries, after),
+      onFetchFrom: (member) => reader?.onFetchFrom(member),
+      onChange: (change) => this.logChange(change, driver),
     });
-    driver.onDeliveries = (entries, after) => this.onDeliveries(entries, after);
-    driver.onFetchFrom = (member) => this.onFetchFrom(member);
-    driver.onChange = (change) => this.logChange(change, driver);
     return driver;
   }
 

@@ -36,6 +36,7 @@ const NOTABLE_EXTRA_MS = 2_000;
 /** A member's connections to its peers, and the tasks that use them. */
 export class MemberPeering implements Peering {
   readonly peers: PeerConnections;
+  readonly gossipReader: null = null;
   readonly admission: MemberAdmission;
   readonly observers: ObserverMaster;
   readonly known: KnownPeers;
@@ -87,6 +88,7 @@ export class MemberPeering implements Peering {
       line,
       serverLines: role.serverLines === null ? undefined : encodeServerLines(role.serverLines),
       gate: this.admission.gate,
+      onArchived: options.onArchived,
       onCaller: (hello, isHere) => this.known.onConnection(hello, isHere),
       fetch: (from) => this.fetcher.start(from),
       extraMs: () => (this.replica?.paxos.status.extraTicks ?? 0) * TICK_MS,

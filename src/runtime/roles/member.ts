@@ -4,7 +4,7 @@ import { pointsAtLog } from '../../cluster/admission/addresses.ts';
 import { initialNotes } from '../../cluster/admission/initial-notes.ts';
 import { PeerNotesStore } from '../../cluster/admission/peer-notes-store.ts';
 import { StartupWatermarks } from '../../cluster/admission/startup-watermarks.ts';
-import { boundTo } from '../../cluster/admission/used-addresses.ts';
+import { boundTo, NEVER_USED } from '../../cluster/admission/used-addresses.ts';
 import {
   type BootstrapDecision,
   EnsembleBootstrap,
@@ -270,7 +270,10 @@ export class MemberRole extends ReplicatedRole implements ServerRole {
   }
 
   /** Waits until this server is to create the ensemble, or has found it. */
-  negotiate(commit?: () => Promise<void>, isFormatted = false): Promise<BootstrapDecision> {
+  negotiate(
+    commit: (() => Promise<void>) | null,
+    isFormatted: boolean,
+  ): Promise<BootstrapDecision> {
     const { config, identity, listener, peerIo, line, text, io } = this;
     const { servers, serverId } = config;
     const others = peerAddresses(servers, null).filter((peer) => peer.serverId !== serverId);
@@ -316,8 +319,12 @@ export class MemberRole extends ReplicatedRole implements ServerRole {
     const { config, io, serverId } = this;
     io.logger.info({ server: serverId }, 'empty data directory: waiting for peers to bootstrap');
     this.setAside = await listSetAside(io.disk, this.lineage.directories);
-    serveProbes(this, clusterId, { onLeader: (hello) => this.bootstrapper?.noteMember(hello) });
-    const result = await this.negotiate(undefined, clusterId !== null);
+    serveProbes(this, clusterId, {
+      onLeader: (hello) => this.bootstrapper?.noteMember(hello),
+      configurationId: () => 0,
+      used: () => NEVER_USED,
+    });
+    const result = await this.negotiate(null, clusterId !== null);
     const restored = this.gate?.permit?.restored ?? null;
     this.gate?.stop();
     if (result.kind === 'create' && restored !== null) return this.createFrom(restored, result);
@@ -376,6 +383,8 @@ export class MemberRole extends ReplicatedRole implements ServerRole {
     };
     serveBootstrap(listener, note, (hello) => this.nonMembers.note(hello));
     serveProbes(this, clusterId, {
+      // Only an empty server looks for an ensemble.
+      onLeader: () => {},
       configurationId: () => membership()?.number ?? 0,
       used: () => this.peerNotes.used,
     });

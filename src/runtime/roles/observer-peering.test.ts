@@ -59,7 +59,7 @@ function observer(
   const deliver = (): void => {
     const after = { slot: core.anchor.slot++, hash: id };
     const entry = { slot: core.anchor.slot, round: 1, replica: 1, kind: 0, body: id, hash: id };
-    gossip.onDeliveries([entry], after);
+    peering.gossipReader.onDeliveries([entry], after);
   };
   return { peering, replica, deliver, clock, network, errors };
 }

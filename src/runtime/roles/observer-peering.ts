@@ -1,3 +1,4 @@
+import type { Anchor } from '../../base/anchor.ts';
 import { sameBytes } from '../../base/bytes.ts';
 import { addressText } from '../../base/format.ts';
 import { pointsAtLog } from '../../cluster/admission/addresses.ts';
@@ -6,6 +7,7 @@ import { serveFetches } from '../../cluster/catch-up/fetch-server.ts';
 import { Fetcher } from '../../cluster/catch-up/fetcher.ts';
 import { serveLogHolds } from '../../cluster/catch-up/hold-server.ts';
 import { parseAddress } from '../../cluster/gossip/address.ts';
+import type { DeliveredEntry } from '../../cluster/gossip/entries.ts';
 import { originOf } from '../../cluster/observers/origin.ts';
 import { Upstream } from '../../cluster/observers/upstream.ts';
 import type { Hello } from '../../cluster/transport/hello.ts';
@@ -21,7 +23,7 @@ import type { Replica } from '../../replica/replica.ts';
 import type { Condition } from '../../server/service/state.ts';
 import { randomFraction } from '../context.ts';
 import type { VoterDisks } from '../disk/policy.ts';
-import type { GossipAgent } from '../gossip/agent.ts';
+import type { GossipAgent, GossipReader } from '../gossip/agent.ts';
 import { CatchUpReceiver } from './catch-up-receiver.ts';
 import { fetchSource } from './fetch-source.ts';
 import type { Peering, PeeringOptions } from './peering.ts';
@@ -44,6 +46,10 @@ export interface ObserverPeeringOptions extends PeeringOptions {
 /** A dynamic observer's connections: one upstream link to a member, and bulk transfers. */
 export class ObserverPeering implements Peering {
   readonly peers: Upstream;
+  readonly gossipReader: GossipReader = {
+    onDeliveries: (entries, after) => this.deliver(entries, after),
+    onFetchFrom: ({ meta }) => this.fetch(serverOfTag(meta.serverId) ?? ANY),
+  };
   private readonly options: ObserverPeeringOptions;
   private readonly target: CatchUpReceiver;
   private readonly fetcher: Fetcher;
@@ -161,7 +167,7 @@ export class ObserverPeering implements Peering {
     const { clock } = this.options.io;
     this.target.replica = replica;
     this.startedMs = clock.monotonicMs();
-    if (gossip !== null) this.subscribe(gossip);
+    this.gossip = gossip;
     const { role, storage, io } = this.options;
     const { listener } = role;
     const refuse = ({ clusterId }: Hello): string | null =>
@@ -265,15 +271,11 @@ export class ObserverPeering implements Peering {
     return [...candidates.slice(first), ...candidates.slice(0, first)].slice(0, NEIGHBOURS_MAX);
   }
 
-  private subscribe(gossip: GossipAgent): void {
-    this.gossip = gossip;
-    gossip.onDeliveries = (entries, after) => {
-      const hash = entries[entries.length - 1]?.hash;
-      // The broadcast tree has no flow control here. The voter has, and fills the gap later.
-      if (hash !== undefined && this.target.replica?.hasDiskBacklog !== true)
-        this.target.learn(after, entries, hash);
-    };
-    gossip.onFetchFrom = ({ meta }) => this.fetch(serverOfTag(meta.serverId) ?? ANY);
+  private deliver(entries: readonly DeliveredEntry[], after: Anchor): void {
+    const hash = entries[entries.length - 1]?.hash;
+    // The broadcast tree has no flow control here. The voter has, and fills the gap later.
+    if (hash !== undefined && this.target.replica?.hasDiskBacklog !== true)
+      this.target.learn(after, entries, hash);
   }
 
   private members(votersOnly: boolean): readonly PeerAddress[] {

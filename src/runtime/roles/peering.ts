@@ -8,7 +8,7 @@ import type { Condition } from '../../server/service/state.ts';
 import type { Membership } from '../../state/membership.ts';
 import type { Storage } from '../../storage/storage.ts';
 import type { VoterDisks } from '../disk/policy.ts';
-import type { GossipAgent } from '../gossip/agent.ts';
+import type { GossipAgent, GossipReader } from '../gossip/agent.ts';
 import type { Io } from '../io.ts';
 import type { StartOver } from '../startup/start-over.ts';
 
@@ -26,6 +26,8 @@ export interface PeeringOptions {
    */
   readonly restartFromSnapshot: (install: () => Promise<unknown>) => Promise<void>;
   readonly startOver: StartOver;
+  /** A peer has added this object to its archive. */
+  readonly onArchived: (name: string) => void;
   /** False if the instance is already shutting down or restarting. */
   readonly mayRestart: () => boolean;
   /** Whether a peer's snapshot may replace a longer log. */
@@ -50,6 +52,8 @@ export type StartWaitState = 'hears-leader' | 'reaches-quorum';
  */
 export interface Peering {
   readonly peers: PeerPort;
+  /** Null on a member, which gets the log from the leader. */
+  readonly gossipReader: GossipReader | null;
   isConnected(serverId: number): boolean;
   /** The configured servers, at the addresses that this server may dial. */
   others(): readonly PeerAddress[];

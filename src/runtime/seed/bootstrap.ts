@@ -132,9 +132,9 @@ async function negotiate(
   offer: Offer,
 ): ReturnType<MemberRole['negotiate']> {
   const { window } = offer;
-  const commit = window?.isOpen === true ? () => window.close() : undefined;
+  const commit = window?.isOpen === true ? () => window.close() : null;
   try {
-    const negotiated = role.negotiate(commit);
+    const negotiated = role.negotiate(commit, false);
     return await whileCurrent(io, offer, abortable(io.stopped, negotiated));
   } catch (error) {
     // The peers have an ensemble without this server's data, and it may serve.
