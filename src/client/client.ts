@@ -197,8 +197,9 @@ export class Client extends Operations {
   }
 
   /**
-   * Creates a znode unless it exists. An existing one keeps its data, ACL and mode. Throws
-   * NoNodeError if the parent is missing.
+   * Creates a znode unless it exists. An existing one keeps its data, ACL and mode, and needs no
+   * permission on its parent if the client may read it. Throws NoNodeError if the parent is
+   * missing.
    */
   async createIfAbsent<const A extends As = 'bytes'>(
     path: string,
@@ -207,7 +208,7 @@ export class Client extends Operations {
   ): Promise<void> {
     const checked = checkOptions('createIfAbsent', options, CREATE_RULES);
     this.extensions.prefetch();
-    await createIfAbsent(this, this.extensions, path, data, checked);
+    await createIfAbsent(this, this.extensions, path, data, checked, this.deadlineOf(checked));
   }
 
   /**

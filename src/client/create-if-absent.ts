@@ -2,17 +2,54 @@ import { Err, Op } from '../protocol/constants.ts';
 import { isByteStream, type Sendable } from './byte-stream.ts';
 import { Call } from './core/call.ts';
 import { type As, encodeData } from './data.ts';
-import { errorOf, NodeExistsError } from './errors.ts';
+import { errorOf, NoAuthError, NodeExistsError } from './errors.ts';
 import type { KeeperExtensions } from './extensions.ts';
 import { newCreate } from './node-options.ts';
 import type { CreateOptions, Operations } from './operations.ts';
+import type { CallOptions } from './options.ts';
 import { nothing } from './reply.ts';
+
+/** `limits` is the deadline for all requests together. */
+export async function createIfAbsent<A extends As>(
+  zk: Operations,
+  extensions: KeeperExtensions,
+  path: string,
+  data: Sendable<A> | undefined,
+  options: CreateOptions<A>,
+  limits: CallOptions,
+): Promise<void> {
+  try {
+    await sendCreate(zk, extensions, path, data, options);
+  } catch (error) {
+    if (!(await failedOnExisting(zk, path, error, limits))) throw error;
+  }
+}
+
+/**
+ * Whether the znode of a failed create exists. Servers check the parent's ACL first, so they answer
+ * NoAuth for an existing znode too. A refusal of `exists` proves nothing, because a tenant policy
+ * also refuses that for missing znodes.
+ */
+export async function failedOnExisting(
+  zk: Operations,
+  path: string,
+  error: unknown,
+  limits: CallOptions | undefined,
+): Promise<boolean> {
+  if (!(error instanceof NoAuthError)) return error instanceof NodeExistsError;
+  try {
+    return (await zk.exists(path, limits)) !== null;
+  } catch (failure) {
+    if (failure instanceof NoAuthError) return false;
+    throw failure;
+  }
+}
 
 /**
  * Never waits for discovery, so that it keeps its place among the client's calls. A plain create
  * has the same effect on the tree, but the server counts and audits it as a failure.
  */
-export async function createIfAbsent<A extends As>(
+async function sendCreate<A extends As>(
   zk: Operations,
   extensions: KeeperExtensions,
   path: string,
@@ -32,9 +69,5 @@ export async function createIfAbsent<A extends As>(
     call.data = encodeData(data, options.as);
     return extensions.send(call, options);
   }
-  try {
-    await zk.create(path, data, options);
-  } catch (error) {
-    if (!(error instanceof NodeExistsError)) throw error;
-  }
+  await zk.create(path, data, options);
 }

@@ -1,8 +1,16 @@
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { connect, NoAuthError, NoNodeError, Perm } from '../entry/client.ts';
+import {
+  Barrier,
+  connect,
+  NoAuthError,
+  NodeExistsError,
+  NoNodeError,
+  Perm,
+} from '../entry/client.ts';
 import { startServer } from '../entry/testing.ts';
 import { Op } from '../protocol/constants.ts';
 import { KeeperPath } from '../protocol/keeper.ts';
+import { makeDirectory } from '../recipes/common/ephemeral.ts';
 import { TcpProxy } from '../test-kit/tcp-proxy.test-helper.ts';
 import { ClientSession } from './core/session.ts';
 
@@ -68,6 +76,25 @@ it.each(KINDS)('creates if absent, in the order of the calls, %s', async (_, con
   await expect(zk.createIfAbsent('/a', '', { sequential: true })).rejects.toThrow('use create');
   await zk.createRecursive('/x/y/z', '', { parents: 'container' });
   expect(await zk.getChildren('/x/y')).toEqual(['z']);
+});
+
+it.each(KINDS)('accepts an existing znode below a read-only parent, %s', async (_, config) => {
+  const { zk } = await started(config);
+  await zk.createRecursive('/apps/shop', 'kept');
+  await zk.setACL('/apps', [{ scheme: 'world', id: 'anyone', perms: Perm.read }]);
+  // The first call comes before the discovery of the extensions.
+  for (const _ of [1, 2]) await zk.createIfAbsent('/apps/shop', 'new');
+  await expect(zk.createRecursive('/apps/shop')).rejects.toBeInstanceOf(NodeExistsError);
+  await makeDirectory(zk, '/apps/shop');
+  await new Barrier(zk, '/apps/shop').set();
+  await zk.createRecursive('/apps/shop/a/b');
+  expect((await zk.getData('/apps/shop', { as: 'string' })).data).toBe('kept');
+  const refusal = { name: 'NoAuthError', path: '/apps/other' };
+  await expect(zk.createIfAbsent('/apps/other')).rejects.toMatchObject(refusal);
+  await expect(zk.createRecursive('/apps/other')).rejects.toMatchObject(refusal);
+  await expect(zk.createRecursive('/apps/other/a')).rejects.toMatchObject(refusal);
+  const numbered = zk.createRecursive('/apps/shop', '', { sequential: true });
+  await expect(numbered).rejects.toBeInstanceOf(NoAuthError);
 });
 
 it.each(KINDS)('lists children with data, and watches them, %s', async (_, config) => {

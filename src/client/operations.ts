@@ -22,7 +22,7 @@ import { type As, type Decoded, encodeData } from './data.ts';
 import { errorOf, MarshallingError, NoWatcherError, OperationTimeoutError } from './errors.ts';
 import { Multi } from './multi.ts';
 import { MultiRead } from './multi-read.ts';
-import { asRecord, type NodeOptions, newCreate } from './node-options.ts';
+import { aclRecords, type NodeOptions, newCreate } from './node-options.ts';
 import {
   CALL_RULES,
   type CallOptions,
@@ -222,7 +222,7 @@ export class Operations {
   setACL(path: string, acl: readonly AclEntry[], options?: VersionOptions): Promise<Stat> {
     return withOptions('setACL', options, VERSION_RULES, (checked) => {
       const call = new Call(Op.setACL, path, readStat);
-      call.acl = checkValue('setACL', 'acl', acl, Option.acl).map(asRecord);
+      call.acl = aclRecords(checkValue('setACL', 'acl', acl, Option.acl));
       call.argument = checked.version ?? ANY_VERSION;
       return this.driver.enqueue(call, checked);
     });

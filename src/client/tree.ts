@@ -1,9 +1,10 @@
 import { CLIENT_TREE_REQUESTS_MAX } from '../base/limits.ts';
 import { childPath } from '../base/path.ts';
+import { Err } from '../protocol/constants.ts';
 import type { Sendable } from './byte-stream.ts';
-import { createIfAbsent } from './create-if-absent.ts';
+import { createIfAbsent, failedOnExisting } from './create-if-absent.ts';
 import type { As, Decoded } from './data.ts';
-import { NoAuthError, NoNodeError } from './errors.ts';
+import { errorOf, NoAuthError, NoNodeError } from './errors.ts';
 import { type KeeperExtensions, UNAVAILABLE } from './extensions.ts';
 import { type Listing, listAtOnce, readEach } from './listing.ts';
 import type { CreateOptions, Operations } from './operations.ts';
@@ -36,12 +37,15 @@ export async function createRecursive<A extends As>(
     try {
       return await zk.create(path, data, { ...own, ...limits } as CreateOptions<A>);
     } catch (error) {
+      const mayExist = error instanceof NoAuthError && own.sequential !== true;
+      if (mayExist && (await failedOnExisting(zk, path, error, limits)))
+        throw errorOf({ code: Err.nodeExists, operation: 'create', path });
       if (!(error instanceof NoNodeError)) throw error;
       if (refusal !== null || round === ROUNDS_MAX) throw refusal ?? error;
     }
     const node = own.acl === undefined ? { mode: parents } : { mode: parents, acl: own.acl };
     const made = ancestors(path).map((parent) =>
-      createIfAbsent(zk, extensions, parent, '', { ...node, ...limits }),
+      createIfAbsent(zk, extensions, parent, '', { ...node, ...limits }, limits),
     );
     const outcomes = await Promise.allSettled(made);
     const [top] = outcomes;

@@ -1,19 +1,7 @@
 import { createHash, type Hash } from 'node:crypto';
-import type { AclEntry } from '../protocol/acl.ts';
+import { type AclEntry, lacksHash } from '../protocol/acl.ts';
 import type { AclList } from './acl.ts';
 import { SubtreeError } from './errors.ts';
-
-/** The sizes of MD5, SHA-1, SHA-2 and SHA-3 hashes. */
-const HASH_BYTES = [16, 20, 28, 32, 48, 64];
-
-/** Whether this is a digest entry that no login can match, because its id is not `user:hash`. */
-export function lacksHash({ scheme, id }: AclEntry): boolean {
-  if (scheme !== 'digest') return false;
-  if (!id.includes(':')) return true;
-  const text = id.slice(id.indexOf(':') + 1);
-  const bytes = Buffer.from(text, 'base64');
-  return !(HASH_BYTES.includes(bytes.length) && bytes.toString('base64') === text);
-}
 
 /** For a message that quotes what a user typed: hides the rest of a digest id after the user. */
 export function withoutPasswords(text: string): string {

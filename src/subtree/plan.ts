@@ -1,11 +1,11 @@
 import { isWithin, parentPath } from '../base/path.ts';
-import { OPEN_ACL } from '../protocol/acl.ts';
+import { lacksHash, OPEN_ACL } from '../protocol/acl.ts';
 import { Perm } from '../protocol/constants.ts';
 import type { ExactAnnouncement, GuardInfo } from '../protocol/exact.ts';
 import { isSameAcl } from './acl.ts';
 import { type Ancestor, ancestorsOf, missingAncestors, unclosedAncestors } from './ancestors.ts';
 import { type WriteTarget, writesOf, type ZnodeWrites } from './changes.ts';
-import { isRedacted, lacksHash, userOf } from './digest.ts';
+import { isRedacted, userOf } from './digest.ts';
 import { hasCode, SubtreeError, unless } from './errors.ts';
 import { guardedError, guardsOf, UNDO_LABEL } from './guard.ts';
 import { eachPaced, mapPaced } from './pace.ts';

@@ -1,6 +1,7 @@
 import { childPath, nameOf } from '../../base/path.ts';
 import { ANY_VERSION } from '../../base/znode-version.ts';
 import type { Client } from '../../client/client.ts';
+import { failedOnExisting } from '../../client/create-if-absent.ts';
 import type { Codec } from '../../client/data.ts';
 import { BadVersionError, NodeExistsError, NoNodeError } from '../../client/errors.ts';
 import type { CallOptions } from '../../client/session-driver.ts';
@@ -248,7 +249,7 @@ export class SharedMap<V> extends FollowedMap<V> {
       await this.subscription.caughtUp(path, stat.mzxid, options);
       return true;
     } catch (error) {
-      if (error instanceof NodeExistsError) return false;
+      if (await failedOnExisting(this.zk, path, error, options)) return false;
       if (!(error instanceof NoNodeError)) throw error;
     }
     await this.makeParent(options);

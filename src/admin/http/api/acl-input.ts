@@ -1,13 +1,6 @@
-import type { AclEntry } from '../../../protocol/acl.ts';
+import { type AclEntry, lacksHash } from '../../../protocol/acl.ts';
 import { type AclList, parseEntry } from '../../../subtree/acl.ts';
-import {
-  digestId,
-  hashPasswords,
-  hashTest,
-  isRedacted,
-  lacksHash,
-  userOf,
-} from '../../../subtree/digest.ts';
+import { digestId, hashPasswords, hashTest, isRedacted, userOf } from '../../../subtree/digest.ts';
 import { SubtreeError } from '../../../subtree/errors.ts';
 import { eachPaced } from '../../../subtree/pace.ts';
 import type { Subtree } from '../../../subtree/read.ts';
