@@ -9,7 +9,7 @@ const INTRODUCTION = [
   "This page has the steps for each finding of [`quoll status`](../operating/monitoring.md#check-an-ensemble), each alert, and each log message that needs an operator. `quoll explain CODE` prints an entry without a network, and also accepts an alert's name, and a client's error or log line in quotes.",
   'Search this page for a code, an alert or the text of a log message. An entry quotes a message up to its first semicolon, or the part of an error that never changes. A message that is also the title of its entry is not repeated. Details are in the fields of the log line, such as `reason`, `servers`, or `from` for a refused client.',
   'An entry says what clients see, unless they notice nothing or its title already says it.',
-  'In `quoll status`, an error makes the ensemble `unavailable`, a warning makes it `degraded`, and a note does neither. That command reports every [`NAME-nearly-full`](../operating/monitoring.md#shared-limits) as a note, so that restart scripts do not wait for it.',
+  'In `quoll status`, an error makes the ensemble `unavailable`, a warning makes it `degraded`, and a note does neither. That command reports every [`NAME-nearly-full`](status.md#shared-limits) as a note, so that restart scripts do not wait for it.',
 ].map((paragraph) => `${paragraph}\n`);
 
 const anchorOf = (title: string) => title.toLowerCase().replace(/,/g, '').replaceAll(' ', '-');

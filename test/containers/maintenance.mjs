@@ -119,7 +119,7 @@ export const procedures = {
     const names = ['server-1', 'server-2', 'server-3', 'client-admin', 'client-app'];
     const fingerprints = () => names.map((name) => new X509Certificate(storeOf(name)).fingerprint);
     const before = fingerprints();
-    const output = await onWorkstation(`exec 2>&1\n${blocksOf(SECURITY, 'Renew secrets')[0]}`);
+    const output = await onWorkstation(`exec 2>&1\n${blocksOf(SECURITY, 'Renew certificates')[0]}`);
     assert.doesNotMatch(output, /not renewed/);
     const after = fingerprints();
     assert.equal(new Set([...before, ...after]).size, 2 * names.length);

@@ -107,7 +107,7 @@ const checks = {
   },
 
   async "Prometheus scrapes every server with the manual's settings"() {
-    const [settings] = blocksOf('docs/operating/deploy.md', 'Dashboard and alerts', 'yaml');
+    const [settings] = blocksOf('docs/operating/monitoring.md', 'Dashboard and alerts', 'yaml');
     writeFileSync(inWorkDirectory('prometheus.yml'), `global: {scrape_interval: 2s}\n${settings}`);
     const program = join(projectRoot, '.tmp/deploy-tools/debian/usr/bin/prometheus');
     await podman('cp', program, 'workstation:/usr/local/bin/');

@@ -25,7 +25,7 @@ const hasValue = async () => assert.equal(await shell('quoll get /a'), 'kept');
 const get = async (path) => (await fetch(`http://127.0.0.1:2180${path}`)).text();
 
 function commandsOf(page, heading) {
-  const text = readFileSync(`${projectRoot}/docs/operating/${page}.md`, 'utf8');
+  const text = readFileSync(`${projectRoot}/docs/${page}.md`, 'utf8');
   const [, commands] = /^```sh\n(.*?)\n```$/ms.exec(text.split(`\n## ${heading}\n`)[1]);
   return commands.replaceAll('x64', process.arch);
 }
@@ -59,7 +59,7 @@ async function assertRuns(version) {
   assert.match(await get('/metrics'), /^znode_count/m);
 }
 
-const [aptInstall, enable] = commandsOf('install', 'Install the deb or rpm').split('\n');
+const [aptInstall, enable] = commandsOf('operating/install', 'Install the deb or rpm').split('\n');
 
 /** One session writes from the first start until after the removal. */
 function packageSteps({ install, upgrade, rebuild, verify, remove }) {
@@ -149,7 +149,7 @@ const archiveSteps = {
       ...asUser,
       'sh',
       '-ec',
-      commandsOf('install', 'Unpack the archive'),
+      commandsOf('operating/install', 'Unpack the archive'),
     );
     await until('it serves', async () => /Mode/.test(await fourLetterWord(2181, 'srvr')));
     await assertRuns(VERSION);
@@ -159,7 +159,7 @@ const archiveSteps = {
   async 'the commands of the manual install the unit'() {
     await shell(`tar -xzf *.tar.gz -C /opt; cd /opt/quoll-*; ln -s $PWD/bin/quoll /usr/local/bin
       cp conf/zoo_sample.cfg zoo.cfg
-      ${commandsOf('deploy', 'Run under systemd')}
+      ${commandsOf('reference/deployment', 'Run under systemd')}
       cp zoo.cfg /etc/quoll; ${enable}`);
     await assertRuns(VERSION);
   },

@@ -1,5 +1,5 @@
 // Kafka, Dubbo, ClickHouse and Curator get their first policy from `quoll tenants suggest`, and then
-// meet each limit as docs/operating/tenants.md describes. First run `.ci/run install`.
+// meet each limit as docs/reference/tenant-policy.md describes. First run `.ci/run install`.
 import { deepEqual, equal, match, ok, rejects } from 'node:assert/strict';
 import { connect, NoAuthError, QuotaExceededError } from 'quoll';
 import { scratchDirectory } from '../lib/builds.mjs';

@@ -103,7 +103,7 @@ async function servedFingerprint(host, store) {
 async function renewCertificates(site) {
   const storeOf = (n) => readFileSync(site.pathOf('quoll-certs', `server-${n}.pem`), 'utf8');
   const before = NUMBERS.map(storeOf);
-  await site.run(blocksOf('docs/operating/security.md', 'Renew secrets').join('\n'));
+  await site.run(blocksOf('docs/operating/security.md', 'Renew certificates').join('\n'));
   for (const [i, address] of site.addresses.entries()) {
     const store = storeOf(i + 1);
     ok(store !== before[i], `server-${i + 1}.pem is unchanged`);

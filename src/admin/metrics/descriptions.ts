@@ -15,7 +15,7 @@ export interface MetricGroup {
 const LATENCY: MetricGroup = {
   title: 'Latency',
   introduction:
-    'Use the histograms to [find a slow minute](../operating/monitoring.md#latency). The other metrics here cover the whole time since the last reset.',
+    'Use the histograms to [find a slow minute](status.md#latency). The other metrics here cover the whole time since the last reset.',
   meanings: {
     quoll_read_duration_seconds: 'Time from the arrival of a read or ping to its reply',
     quoll_write_duration_seconds:
@@ -35,7 +35,7 @@ const LATENCY: MetricGroup = {
 
 const SERVICE: MetricGroup = {
   title: 'Service state',
-  introduction: 'These report the [service state](../operating/monitoring.md#service-state).',
+  introduction: 'These report the [service state](status.md#service-state).',
   meanings: {
     version: 'The version, as text',
     'server_state peer_state':
@@ -110,7 +110,7 @@ const TREE: MetricGroup = {
     quoll_tree_limit_bytes: 'The most memory that the tree may use (`quoll.maxTreeBytes`)',
     'ttl_node_created_count ttl_node_deleted_count': 'Znodes with a TTL {created|deleted}',
     quoll_sequence_counter_max:
-      'The highest [sequence counter](../operating/monitoring.md#sequence-counters) in the tree',
+      'The highest [sequence counter](status.md#sequence-counters) in the tree',
     'quota_count_usage_per_namespace quota_bytes_usage_per_namespace':
       '{Znodes|bytes} under quotas, added up by namespace',
     'quota_count_limit_per_namespace quota_bytes_limit_per_namespace':
@@ -128,7 +128,7 @@ const TREE: MetricGroup = {
 const LIMITS: MetricGroup = {
   title: 'Shared limits',
   introduction:
-    'A server also [reports a limit](../operating/monitoring.md#shared-limits) that is nearly reached. `change_history` is the [change buffer](../client/changes.md#the-change-buffer).',
+    'A server also [reports a limit](status.md#shared-limits) that is nearly reached. `change_history` is the [change buffer](../client/changes.md#the-change-buffer).',
   meanings: {
     'quoll_limit_NAME_used quoll_limit_NAME_max quoll_limit_NAME_refused':
       'The {usage|maximum (0 means none)|refusals} of a shared [limit](limits.md)',
@@ -227,7 +227,7 @@ const GOSSIP: MetricGroup = {
   introduction: 'A server without gossip omits these.',
   meanings: {
     gossip_members_NAME:
-      'Servers in each [gossip status](../operating/monitoring.md#list-the-members). Alert when fewer are alive than you run.',
+      'Servers in each [gossip status](status.md#list-the-members). Alert when fewer are alive than you run.',
     gossip_health_score:
       'A score that rises from 0 when this server is slow or loses packets. Alert when it stays above 2.',
     'gossip_dropped_packets_no_key gossip_dropped_packets_wrong_key gossip_dropped_packets_unexpected_key':
@@ -242,7 +242,7 @@ const GOSSIP: MetricGroup = {
     gossip_foreign_entries: "Log entries that had a wrong hash or did not follow this server's log",
     'gossip_packets_received gossip_packets_sent': 'Packets {from|to} other servers',
     gossip_streams: 'TCP connections for gossip',
-    gossip_incarnation: "This server's [incarnation](../operating/monitoring.md#list-the-members)",
+    gossip_incarnation: "This server's [incarnation](status.md#list-the-members)",
     gossip_refutations: 'How often this server answered a `suspect` report about itself',
   },
 };
@@ -288,7 +288,7 @@ const ARCHIVE: MetricGroup = {
 const TENANTS: MetricGroup = {
   title: 'Tenants',
   introduction:
-    'An entry is a path or a tenant of the [tenant policy](../operating/tenants.md#monitor), which may hide its name.',
+    'An entry is a path or a tenant of the [tenant policy](tenant-policy.md#refusals-and-delays), which may hide its name.',
   meanings: {
     quoll_policy_version: 'The version of the policy, or 0 without a policy',
     'quoll_policy_requests_refused quoll_policy_requests_dry_run':

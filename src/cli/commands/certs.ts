@@ -33,7 +33,7 @@ Examples:
 
 const NEXT_STEPS = `Copy ca.pem and server-N.pem to each server. If its zoo.cfg lacks TLS, append server-N.cfg.
 Give each client ca.pem and its client-NAME.pem. Keep ca-key.pem off the servers.
-For a running ensemble, enable sslQuorum in stages: see docs/operating/security.md.
+For a running ensemble, enable sslQuorum in stages: see docs/operating/security.md#set-up-tls.
 `;
 
 const AFTER_RENEWAL = `Copy each created .pem file over the old one. Servers reload it within five seconds.

@@ -3,7 +3,7 @@ import { type Entries, type OwnEntry, SLOWER, UNAFFECTED } from '../problem.ts';
 const GUARDS = 'docs/operating/subtrees.md#guards';
 const TENANTS = 'docs/operating/tenants.md#monitor';
 const REQUEST_LIMITS = 'docs/reference/limits.md#requests-and-watches';
-const IO_THREADS = 'docs/operating/deploy.md#io-threads';
+const IO_THREADS = 'docs/reference/deployment.md#io-threads';
 const KEPT_OUT = 'Other clients cannot use the subtree.';
 
 export const CLIENTS: Entries = {
@@ -82,7 +82,7 @@ export const CLIENTS: Entries = {
     ],
     clients: 'The request fails.',
     causes: 'In order: missing or wrong credentials, the ACL, the tenant policy.',
-    see: ['docs/operating/security.md#authentication-and-acls'],
+    see: ['docs/operating/security.md#put-a-password-on-your-znodes'],
   } satisfies OwnEntry,
   'accidental-delete': {
     severity: 'error',
@@ -153,7 +153,7 @@ export const CLIENTS: Entries = {
       'A znode has used three quarters of its sequence numbers. Each create of a child uses one.',
     alerts: ['QuollSequenceNearEnd'],
     logs: ['the sequence counter of a znode is near its end'],
-    see: ['docs/operating/monitoring.md#sequence-counters'],
+    see: ['docs/reference/status.md#sequence-counters'],
   },
   'subtree-guarded': {
     clients: KEPT_OUT,

@@ -3,7 +3,7 @@ import { CANNOT_CONNECT, type Entries, type OwnEntry, SLOWER, UNAFFECTED } from 
 const LESS_TOLERANT = 'No change, but the ensemble survives fewer failures.';
 const QUORUM_LOSS = 'docs/operating/recovery.md#recover-from-quorum-loss';
 const MEASURED = 'docs/operating/timeouts.md#what-a-server-reports';
-const REQUIREMENTS = 'docs/operating/monitoring.md#requirements';
+const REQUIREMENTS = 'docs/reference/status.md#requirements';
 const RECOVER_IF_TOO_FEW =
   'If the voters with intact data do not form a quorum, recover from quorum loss.';
 const FOLLOW_REASON =

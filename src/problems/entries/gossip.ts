@@ -20,7 +20,7 @@ export const GOSSIP: Entries = {
     steps: ['Open the gossip port for UDP, and check `gossip.enabled` on the peers.'],
     causes: 'A firewall drops the packets, or the peers have gossip disabled.',
     logs: ['gossip: no peer responds'],
-    see: ['docs/operating/deploy.md#ports'],
+    see: ['docs/reference/deployment.md#ports'],
   } satisfies OwnEntry,
   'gossip-failed': {
     ...WARNING,

@@ -1,10 +1,10 @@
 import { type Entries, type OwnEntry, UNAFFECTED } from '../problem.ts';
 
 const RENEW = 'docs/operating/security.md#renew-certificates';
-const QUORUM_TLS = 'docs/operating/security.md#tls-between-servers';
+const QUORUM_TLS = 'docs/reference/tls-and-sasl.md#tls-between-servers';
 const ENABLE_ENCRYPTION = 'docs/operating/security.md#enable-encryption-without-downtime';
 const ROTATE = 'docs/operating/security.md#rotate-the-key';
-const SASL = 'docs/operating/sasl.md';
+const SASL = 'docs/operating/security.md#log-in-with-sasl-or-kerberos';
 const WARNING = { severity: 'warning', clients: UNAFFECTED } as const;
 const PEERS_APART = 'No change while the servers that can connect form a quorum.';
 
@@ -52,7 +52,7 @@ export const SECURITY: Entries = {
     title: 'the TLS port for clients is closed',
     clients: 'They cannot connect to that port.',
     causes: 'The server has a TLS port for clients in its configuration, but no key store.',
-    see: ['docs/operating/security.md#tls-for-clients'],
+    see: ['docs/reference/tls-and-sasl.md#tls-for-clients'],
   },
   'tls-handshake-failed': {
     severity: 'warning',
@@ -74,7 +74,7 @@ export const SECURITY: Entries = {
     causes:
       'The credentials are wrong, the server lacks their scheme, or it requires a login that the client has not sent. For Kerberos, the usual causes are an outdated keytab, a ticket for another host name, and clock skew.',
     logs: ['client authentication failed', 'quorum authentication failed'],
-    see: [SASL, 'docs/operating/security.md#sasl-between-servers'],
+    see: [SASL, 'docs/reference/tls-and-sasl.md#sasl-between-servers'],
   } satisfies OwnEntry,
   'sasl-not-configured': {
     severity: 'warning',
@@ -94,7 +94,7 @@ export const SECURITY: Entries = {
     clients: 'Connections that begin another exchange are closed.',
     causes: 'Many clients authenticate at once, or begin an exchange and do not finish it.',
     logs: ['connection closed: too many SASL exchanges in progress'],
-    see: ['docs/operating/sasl.md#limits-and-failures'],
+    see: ['docs/reference/tls-and-sasl.md#limits-and-failures-of-sasl'],
   } satisfies OwnEntry,
   'operator-rejected': {
     ...WARNING,
@@ -105,7 +105,7 @@ export const SECURITY: Entries = {
     ],
     causes: 'The caller has neither the local access token nor the credentials of the super user.',
     logs: ['operator request rejected'],
-    see: ['docs/operating/security.md#local-access-token'],
+    see: ['docs/reference/tls-and-sasl.md#local-access-token'],
   } satisfies OwnEntry,
   'ignored-security-key': {
     clients: 'A protection that you have configured may not apply to them.',
@@ -126,7 +126,7 @@ export const SECURITY: Entries = {
     ],
     see: [
       ENABLE_ENCRYPTION,
-      'docs/operating/security.md#enable-quorum-tls-or-sasl-without-downtime',
+      'docs/reference/tls-and-sasl.md#enable-quorum-tls-or-sasl-without-downtime',
     ],
   } satisfies OwnEntry,
   'archive-accepts-plain': {
@@ -159,7 +159,7 @@ export const SECURITY: Entries = {
   'peer-login-rejected': {
     clients: PEERS_APART,
     causes: 'The servers have different passwords, or a keytab is outdated.',
-    see: ['docs/operating/security.md#sasl-between-servers'],
+    see: ['docs/reference/tls-and-sasl.md#sasl-between-servers'],
   },
   'peer-handshake-unanswered': {
     clients: PEERS_APART,

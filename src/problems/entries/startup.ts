@@ -54,7 +54,7 @@ export const STARTUP: Entries = {
       'bootstrap blocked: cannot choose the initial data',
     ],
     see: [
-      'docs/operating/deploy.md#bootstrap-an-ensemble',
+      'docs/reference/deployment.md#bootstrap-an-ensemble',
       'docs/operating/backup.md#restore-a-backup',
       TAKE_OVER,
     ],

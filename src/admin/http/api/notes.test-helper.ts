@@ -46,7 +46,7 @@ export const ROUTE_NOTES: Readonly<Record<string, string>> = {
   'GET /busiest': 'Returns the 20 paths with the most requests in the sample.',
   'GET /largest':
     'Returns the 20 paths with the most data, and the 20 with the most children. `byMemory` and `bySession` are estimated from a random sample of the tree.',
-  'GET /top': 'See [Find the load](../operating/tenants.md#find-the-load).',
+  'GET /top': 'See [Find the load](status.md#find-the-load).',
   'GET /tenants': 'See [Share an ensemble](../operating/tenants.md).',
-  'GET /restrictions': 'See [Monitor](../operating/tenants.md#monitor).',
+  'GET /restrictions': 'See [Refusals and delays](tenant-policy.md#refusals-and-delays).',
 };
