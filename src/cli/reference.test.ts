@@ -31,10 +31,10 @@ const SHARED: Readonly<Record<string, readonly [command: string, flags: RegExp]>
 /** The guides that say everything that these commands' help explains. */
 const GUIDES: Readonly<Record<string, string>> = {
   'quoll transfer-leadership': 'operating/leader-placement.md#transfer-the-leadership',
-  'quoll backup': 'operating/backup.md#back-up',
+  'quoll backup': 'operating/backup.md#back-up-to-a-file',
   'quoll restore': 'operating/backup.md#restore-a-backup',
   'quoll undo': 'operating/undo.md',
-  'quoll replace': 'operating/recovery.md#replace-a-lost-disk',
+  'quoll replace': 'reference/recovery.md#approve-a-replacement',
   'quoll recover': 'operating/recovery.md#recover-from-quorum-loss',
   'quoll resolve': 'operating/recovery.md#old-servers-that-return',
   'quoll log': 'reference/undo.md#read-the-transaction-log',
@@ -45,11 +45,11 @@ const GUIDES: Readonly<Record<string, string>> = {
   'quoll move-from-debian': 'migrating/from-zookeeper.md#replace-debians-package',
   'quoll import': 'migrating/import-and-export.md#import',
   'quoll export': 'migrating/import-and-export.md#export',
-  'quoll cp': 'operating/subtrees.md#copy-a-subtree',
-  'quoll mv': 'operating/subtrees.md#move-a-subtree',
-  'quoll dump': 'operating/subtrees.md#dump-and-load',
-  'quoll load': 'operating/subtrees.md#dump-and-load',
-  'quoll lock': 'operating/shell.md#run-a-command-under-a-lock',
+  'quoll cp': 'reference/subtrees.md#copy-a-subtree',
+  'quoll mv': 'reference/subtrees.md#move-a-subtree',
+  'quoll dump': 'reference/subtrees.md#dump-and-load',
+  'quoll load': 'reference/subtrees.md#dump-and-load',
+  'quoll lock': 'reference/shell.md#commands-under-a-lock',
 };
 
 const newProgram = () => createProgram({ terminal: new Kept().terminal, setExitCode: () => {} });

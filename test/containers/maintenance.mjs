@@ -10,14 +10,15 @@ import { buildReleasedDeb } from '../lib/packages.mjs';
 import { onServer, onWorkstation, SERVERS, workDirectory } from './machines.mjs';
 import { podman, scratch, until } from './podman.mjs';
 
-const [ARCHIVE, BACKUP, RECOVERY, SECURITY, UNDO, UPGRADE] = [
-  'archive',
+const [BACKUP, RECOVERY, SECURITY, UNDO, UPGRADE] = [
   'backup',
   'recovery',
   'security',
   'undo',
   'upgrade',
 ].map((name) => `docs/operating/${name}.md`);
+const RECOVERY_REFERENCE = 'docs/reference/recovery.md';
+const RESTARTS = 'docs/reference/restarts.md';
 const FILE = '/etc/quoll/zoo.cfg';
 export const CONFIG = `--config ${FILE}`;
 /** Version 0.7.0, the last with feature level 5. */
@@ -108,7 +109,7 @@ function installNew() {
 
 /** Exports every voter, and returns the host with the highest position. */
 async function exportAll() {
-  const outputs = await everywhere(commandOf(UPGRADE, /^quoll export/));
+  const outputs = await everywhere(commandOf(RESTARTS, /^quoll export/));
   const positions = outputs.map((text) => /^Position: .*/m.exec(text)[0]);
   const highest = positions.toSorted(new Intl.Collator('en', { numeric: true }).compare).at(-1);
   return hosts[positions.indexOf(highest)];
@@ -168,7 +169,7 @@ export const procedures = {
     await onWorkstation('for host in zk2 zk3; do scp zk1:/monday.qsnap $host:/; done');
     await everywhere('systemctl stop quoll');
     await moveDataAway();
-    await everywhere(commandOf(BACKUP, /^quoll restore monday/));
+    await everywhere(commandOf(BACKUP, /^quoll restore monday.* --config/));
     await start();
     await assertValue('hello');
   },
@@ -181,7 +182,9 @@ export const procedures = {
     const error = await errorOf('quoll restore /mnt/backup/quoll --into /var/lib/quoll');
     assert.match(error, /--key-file or --config/);
     assert.doesNotMatch(error, /"quoll restore/);
-    await everywhere(blocksOf(ARCHIVE, 'Restore')[0].replace(/0x\w+/, `0x${mzxid.toString(16)}`));
+    await everywhere(commandOf(BACKUP, /^quoll restore --config/));
+    const [earlier] = blocksOf(BACKUP, 'Restore to a point in time');
+    await everywhere(earlier.replace(/0x\w+/, `0x${mzxid.toString(16)}`));
     await start();
     await assertValue('archived');
     await assertArchiveWorks();
@@ -191,7 +194,7 @@ export const procedures = {
     await healthy(/^feature level: 6/m);
     const policy = JSON.stringify({ paths: { '/app': { znodes: 77 } } });
     await onServer('zk1', `echo '${policy}' > policy; quoll tenants apply policy --yes ${CONFIG}`);
-    await onServer('zk1', commandOf(UPGRADE, /^quoll tenants show/));
+    await onServer('zk1', commandOf(RESTARTS, /^quoll tenants show/));
     await onServer('zk1', 'systemctl stop quoll');
     // The old version cannot read the log entry of a write of this size.
     const large = 'x'.repeat(100_000);
@@ -207,11 +210,11 @@ export const procedures = {
     await everywhere(
       `install -d -o quoll /mnt/backup/new; sed -i s,backup/quoll,backup/new, ${FILE}`,
     );
-    await onServer(chosen, commandOf(UPGRADE, /^quoll import/));
+    await onServer(chosen, commandOf(RESTARTS, /^quoll import/));
     await onServer(chosen, 'systemctl start --no-block quoll');
     await start();
     await healthy(/(Quoll 0\.7\.0.*){3}feature level: 5/s);
-    await onServer('zk1', `echo yes | ${commandOf(UPGRADE, /^quoll tenants apply/)}`);
+    await onServer('zk1', `echo yes | ${commandOf(RESTARTS, /^quoll tenants apply/)}`);
     assert.match(await onServer('zk1', `quoll tenants show --json ${CONFIG}`), /"znodes": ?77/);
     await assertValue(large);
     await assertArchiveWorks();
@@ -253,7 +256,7 @@ export const procedures = {
     await write('approved');
     // The server exits, and systemctl may report that.
     await onServer('zk3', `${commandOf(RECOVERY, /^echo 3/)} || true`);
-    await onServer('zk1', commandOf(RECOVERY, /^quoll replace 3/));
+    await onServer('zk1', commandOf(RECOVERY_REFERENCE, /^quoll replace 3/));
     await start();
     await assertValue('approved');
   },

@@ -1,4 +1,4 @@
-/** Checks one stopped run of a command against the contract in docs/operating/shell.md. */
+/** Checks one stopped run of a command against the contract in docs/reference/shell.md. */
 import { deepStrictEqual, doesNotMatch, match, ok, strictEqual } from 'node:assert';
 import { runWithStdio } from '../../src/cli/stdio.test-helper.ts';
 import { atFileWrite, type Stop, type Stopped, type Stopper } from './stops.ts';

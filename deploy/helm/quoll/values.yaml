@@ -45,7 +45,7 @@ persistence:
   # Empty selects the default class.
   storageClass: ""
 
-# Continuous backup by the voters; see docs/operating/archive.md. Put its other keys in config.
+# Continuous backup by the voters; see docs/operating/backup.md. Put its other keys in config.
 archive:
   # s3://bucket/prefix, or a directory from extraVolumeMounts that all voters share.
   url: ""

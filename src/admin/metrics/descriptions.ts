@@ -148,9 +148,9 @@ const STORAGE: MetricGroup = {
     quoll_writes_refused:
       '1 while a full disk makes this server reject writes. `isro` then answers `ro`, which it does not for a tree at its memory limit. Alert when it is 1.',
     quoll_requests_refused_no_space:
-      'Writes rejected because of a [full disk](../operating/disk-faults.md#full-disk). Alert when it grows, and monitor free space too.',
+      'Writes rejected because of a [full disk](../reference/disk-faults.md#full-disk). Alert when it grows, and monitor free space too.',
     quoll_disk_stalled:
-      '1 while a write to the log has been pending for over a second. The server may keep serving despite a [hung disk](../operating/disk-faults.md#hung-disk). Alert when it is 1.',
+      '1 while a write to the log has been pending for over a second. The server may keep serving despite a [hung disk](../reference/disk-faults.md#hung-disk). Alert when it is 1.',
     snapshottime:
       "Time to write a snapshot, in milliseconds. The count reflects Quoll's own snapshot schedule.",
     quoll_corrupt_files_found: 'Corrupt snapshots and log segments found since the process started',
@@ -208,11 +208,11 @@ const REPLICATION: MetricGroup = {
     quoll_membership_mismatch:
       "1 while this server's [edited server lines](../operating/reconfigure.md#edit-the-server-lines) differ from the membership. Alert when it is 1 for longer than a rolling restart.",
     quoll_conflicting_peers:
-      "Peers whose committed log entries [differ from this server's](../operating/copied-volumes.md). Alert above 0.",
+      "Peers whose committed log entries [differ from this server's](../operating/recovery.md#copied-or-rolled-back-volumes). Alert above 0.",
     quoll_ensemble_conflict:
       '1 while two [related ensembles](../operating/recovery.md#old-servers-that-return), such as an old one and its restored replacement, both have running servers. Alert when it is 1.',
     quoll_rolled_back:
-      "1 if this server's data directory is an [older copy](../operating/copied-volumes.md), which a peer has detected. The value returns to 0 once a leader has repaired the data. Alert when it is 1 for minutes.",
+      "1 if this server's data directory is an [older copy](../operating/recovery.md#copied-or-rolled-back-volumes), which a peer has detected. The value returns to 0 once a leader has repaired the data. Alert when it is 1 for minutes.",
     quoll_removed_voter:
       '1 if this server was a voter, has been removed from the ensemble, and still follows its leader. Alert when it is 1 for longer than you take to stop a removed server or to add it again.',
     quoll_unlisted_voters:
@@ -270,7 +270,7 @@ const TLS: MetricGroup = {
 
 const ARCHIVE: MetricGroup = {
   title: 'Continuous backup',
-  introduction: 'Only a server with an [archive](../operating/archive.md#failures) reports these.',
+  introduction: 'Only a server with an [archive](../reference/archive.md#failures) reports these.',
   meanings: {
     quoll_archive_lag_seconds:
       'The age of the oldest write that, as far as this server knows, cannot yet be restored from the archive. The value is normally under 5 seconds, and starts again at 0 when the server restarts.',

@@ -1,9 +1,9 @@
 import { type Entries, type OwnEntry, UNAFFECTED } from '../problem.ts';
 
-const FAILURES = 'docs/operating/archive.md#failures';
-const EMPTY_SERVERS = 'docs/operating/archive.md#empty-servers';
-const DELETED_OBJECTS = 'docs/operating/archive.md#restore-deleted-objects';
-const ENCRYPTION = 'docs/operating/archive.md#encryption';
+const FAILURES = 'docs/reference/archive.md#failures';
+const EMPTY_SERVERS = 'docs/reference/archive.md#empty-servers';
+const DELETED_OBJECTS = 'docs/reference/archive.md#restore-deleted-objects';
+const ENCRYPTION = 'docs/reference/archive.md#encryption';
 const WARNING = { severity: 'warning', clients: UNAFFECTED } as const;
 
 export const ARCHIVE: Entries = {
@@ -62,12 +62,12 @@ export const ARCHIVE: Entries = {
     causes:
       '`restoreAtBootstrap` is set, and there are four causes: the archive has a second history; its only history belongs to another ensemble; it has a newer format than the server can read; or a server lacks the encryption key or read access. The histories are checked at each maintenance.',
     logsMessage: true,
-    see: ['docs/operating/archive.md#histories'],
+    see: ['docs/reference/archive.md#histories'],
   },
   'archive-retention-overdue': {
     causes:
       'Objects are still in the archive 30 minutes after their retention period, because another server has recorded in the archive that it still needs them. That server belongs to a clone of the ensemble.',
-    see: ['docs/operating/archive.md#retention'],
+    see: ['docs/reference/archive.md#retention'],
   },
   'archive-objects-undeletable': {
     causes:
@@ -78,11 +78,11 @@ export const ARCHIVE: Entries = {
     causes:
       'The archive has more snapshots, server restarts or histories than the uploader may keep in memory. Uploads continue, and maintenance is tried again within a day.',
     alerts: ['QuollArchiveMaintenanceSuspended'],
-    see: ['docs/operating/archive.md#limits'],
+    see: ['docs/reference/archive.md#limits'],
   },
   'archive-date-in-doubt': {
     causes: 'A clock is or was wrong, the archive was copied, or it had no upload for days.',
-    see: ['docs/operating/archive.md#retention'],
+    see: ['docs/reference/archive.md#retention'],
   },
   'archive-settings-differ': {
     title: 'only some servers restore from the archive automatically',
@@ -126,7 +126,7 @@ export const ARCHIVE: Entries = {
       'the archive is damaged',
       'the bucket may have intact versions of corrupt archive objects',
     ],
-    see: ['docs/operating/archive.md#list-and-verify', DELETED_OBJECTS],
+    see: ['docs/reference/archive.md#list-and-verify', DELETED_OBJECTS],
   } satisfies OwnEntry,
   'awaiting-archive': {
     steps: [

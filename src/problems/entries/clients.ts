@@ -1,6 +1,6 @@
 import { type Entries, type OwnEntry, SLOWER, UNAFFECTED } from '../problem.ts';
 
-const GUARDS = 'docs/operating/subtrees.md#guards';
+const GUARDS = 'docs/reference/subtrees.md#guards';
 const TENANTS = 'docs/operating/tenants.md#monitor';
 const REQUEST_LIMITS = 'docs/reference/limits.md#requests-and-watches';
 const IO_THREADS = 'docs/reference/deployment.md#io-threads';

@@ -1,10 +1,11 @@
 import { CANNOT_CONNECT, type Entries, type OwnEntry, UNAFFECTED } from '../problem.ts';
 
-const FULL = 'docs/operating/disk-faults.md#full-disk';
-const HUNG = 'docs/operating/disk-faults.md#hung-disk';
-const DELETED = 'docs/operating/disk-faults.md#deleted-files';
-const DIVERGED = 'docs/operating/disk-faults.md#diverged-state';
-const SMALL = 'docs/operating/disk-faults.md#small-volumes';
+const FULL = 'docs/reference/disk-faults.md#full-disk';
+const HUNG = 'docs/reference/disk-faults.md#hung-disk';
+const DELETED = 'docs/reference/disk-faults.md#deleted-files';
+const LOST_DIRECTORY = 'docs/operating/recovery.md#deleted-data-directory';
+const DIVERGED = 'docs/reference/disk-faults.md#diverged-state';
+const SMALL = 'docs/reference/disk-faults.md#small-volumes';
 
 const SEE_DISK_FULL = 'For what is safe to delete, run `quoll explain disk-full`.';
 const WAIT_FOR_DISK =
@@ -113,7 +114,7 @@ export const DISKS: Entries = {
       'The volume is slow, or other programs load it. The log also reports each write that exceeds `fsync.warningthresholdms`.',
     alerts: ['QuollSlowFsync'],
     logs: ['slow fsync of the transaction log'],
-    see: ['docs/operating/disk-faults.md#slow-disk'],
+    see: ['docs/reference/disk-faults.md#slow-disk'],
   },
   'disk-stalled': {
     steps: ['Check the device and `dmesg`.'],
@@ -163,7 +164,7 @@ export const DISKS: Entries = {
       'saved the data in memory as a last snapshot',
       'cannot save the data in memory as a last snapshot',
     ],
-    see: [DELETED],
+    see: [LOST_DIRECTORY],
   },
   'memory-not-saved': {
     severity: 'error',
@@ -177,13 +178,13 @@ export const DISKS: Entries = {
     causes:
       'The server had no directory in which to save a last snapshot, or could not write it. An earlier last snapshot, if there is one, lacks the latest writes.',
     logs: ['stopping while the data directory is lost: the data in memory was not saved'],
-    see: [DELETED],
+    see: [LOST_DIRECTORY],
   } satisfies OwnEntry,
   'data-directory-unwritable': {
     clients: 'No change until the server exits.',
     causes: 'The owner or mode of its files has changed, or the volume has become read-only.',
     logs: ['data directory is not writable: the server will exit when it next needs a new file'],
-    see: ['docs/operating/disk-faults.md#unwritable-directory'],
+    see: ['docs/reference/disk-faults.md#unwritable-directory'],
   },
   'file-not-saved': {
     severity: 'warning',
@@ -224,7 +225,7 @@ export const DISKS: Entries = {
       'transaction log is corrupt',
       'log corruption will be repaired from peers',
     ],
-    see: ['docs/operating/disk-faults.md#corrupt-data'],
+    see: ['docs/operating/recovery.md#corrupt-data', 'docs/reference/disk-faults.md#corrupt-data'],
   },
   'repaired-at-startup': {
     severity: 'warning',
@@ -237,8 +238,8 @@ export const DISKS: Entries = {
     causes: 'A crash has interrupted a write, or a file is corrupt or missing.',
     logs: ['storage', 'torn write after a crash'],
     see: [
-      'docs/operating/disk-faults.md#corrupt-data',
-      'docs/operating/disk-faults.md#missing-log',
+      'docs/reference/disk-faults.md#corrupt-data',
+      'docs/reference/disk-faults.md#missing-log',
     ],
   } satisfies OwnEntry,
   diverged: {

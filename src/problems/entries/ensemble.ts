@@ -2,7 +2,7 @@ import { CANNOT_CONNECT, type Entries, type OwnEntry, SLOWER, UNAFFECTED } from 
 
 const LESS_TOLERANT = 'No change, but the ensemble survives fewer failures.';
 const QUORUM_LOSS = 'docs/operating/recovery.md#recover-from-quorum-loss';
-const MEASURED = 'docs/operating/timeouts.md#what-a-server-reports';
+const MEASURED = 'docs/reference/networks.md#what-a-server-reports';
 const REQUIREMENTS = 'docs/reference/status.md#requirements';
 const RECOVER_IF_TOO_FEW =
   'If the voters with intact data do not form a quorum, recover from quorum loss.';
@@ -121,13 +121,13 @@ export const STATUS: Entries = {
     title: "a server of another ensemble answers at a member's address",
     clients: "Clients that reach that address can get the other ensemble's data.",
     causes: 'The server has the wrong volume, or the address or its DNS record is wrong.',
-    see: ['docs/operating/copied-volumes.md'],
+    see: ['docs/operating/recovery.md#copied-or-rolled-back-volumes'],
   },
   'other-member': {
     title: "another member answers at a member's address",
     clients: LESS_TOLERANT,
     causes: "The server there has another member's volume or `myid`.",
-    see: ['docs/operating/copied-volumes.md'],
+    see: ['docs/operating/recovery.md#copied-or-rolled-back-volumes'],
   },
   'membership-unknown': {
     title: 'only the given servers were checked',
@@ -247,14 +247,14 @@ export const ELECTIONS: Entries = {
     causes:
       'No waiting write or new session has completed for twice `syncLimit`. Servers that are needed for a quorum have slow, stalled or full disks, a slow link or too little CPU time. Or a follower has lost its large packets for `syncLimit`, as with a wrong MTU.',
     alerts: ['QuollWritesStalled'],
-    see: ['docs/operating/timeouts.md#readiness'],
+    see: ['docs/reference/networks.md#readiness'],
   },
   'frequent-elections': {
     steps: ['Run `quoll status`, which shows what each server has measured.'],
     clients: 'Writes pause during each election.',
     causes: 'Packet loss, CPU throttling or slow disks.',
     alerts: ['QuollFrequentElections'],
-    see: ['docs/operating/timeouts.md'],
+    see: ['docs/operating/leader-placement.md#timeouts'],
   },
   'leadership-not-transferred': {
     severity: 'warning',
@@ -287,7 +287,7 @@ export const ELECTIONS: Entries = {
     causes:
       'Voters have moved to new addresses. Their votes do not count until the server lines list the new addresses.',
     logsMessage: true,
-    see: ['docs/operating/reconfigure.md#move-all-servers-to-new-addresses'],
+    see: ['docs/reference/membership.md#move-all-servers-to-new-addresses'],
   },
   'awaiting-listed-voters': {
     causes:
@@ -308,7 +308,7 @@ export const ELECTIONS: Entries = {
     alerts: ['QuollVoterNotCounted'],
     logsMessage: true,
     logs: ['data directory was rolled back: a peer remembers votes that it lacks'],
-    see: ['docs/operating/copied-volumes.md', QUORUM_LOSS],
+    see: ['docs/operating/recovery.md#copied-or-rolled-back-volumes', QUORUM_LOSS],
   },
   'rolled-back-with-conflict': {
     causes:
@@ -329,7 +329,7 @@ export const ELECTIONS: Entries = {
     causes:
       'In the last 30 s, a message from the named servers took over a second to arrive. The note gives the transfer rate of that message. A leader gives up if its messages take longer than `syncLimit` to reach a quorum.',
     logs: ['no progress within syncLimit on slow links: giving up the leadership'],
-    see: ['docs/operating/timeouts.md#slow-links'],
+    see: ['docs/reference/networks.md#slow-links'],
   },
   'slow-peers': {
     clients: 'A failover takes longer.',
@@ -371,7 +371,7 @@ export const ELECTIONS: Entries = {
 const TWO_HISTORIES = 'Clients of the two ensembles see different data.';
 const OLD_SERVERS = 'docs/operating/recovery.md#old-servers-that-return';
 const SET_ASIDE = 'docs/operating/recovery.md#data-that-was-set-aside';
-const COPIES = 'docs/operating/copied-volumes.md';
+const COPIES = 'docs/operating/recovery.md#copied-or-rolled-back-volumes';
 const RELATED = {
   alerts: ['QuollReplacedEnsembleRunning'],
   logsMessage: true,

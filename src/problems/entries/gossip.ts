@@ -1,7 +1,7 @@
 import { CANNOT_CONNECT, type Entries, type OwnEntry, UNAFFECTED } from '../problem.ts';
 
 const WARNING = { severity: 'warning', clients: UNAFFECTED } as const;
-const JOIN = 'docs/operating/observers.md#add-a-dynamic-observer';
+const JOIN = 'docs/operating/reconfigure.md#add-a-dynamic-observer';
 
 export const GOSSIP: Entries = {
   'member-suspected': {

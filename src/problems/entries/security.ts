@@ -137,7 +137,7 @@ export const SECURITY: Entries = {
     ],
     causes: 'The key file has the line `plain`.',
     logs: ['archive key file contains "plain": unencrypted objects are accepted'],
-    see: ['docs/operating/archive.md#encryption'],
+    see: ['docs/reference/archive.md#encryption'],
   } satisfies OwnEntry,
   'cluster-key-mismatch': {
     clients: PEERS_APART,

@@ -10,7 +10,7 @@ const GRACE_US = 10_000_000;
 /** The pause between the steps of a rolling restart. */
 const ROLLING_SECONDS = 3;
 
-/** The longest times in docs/operating/timeouts.md with `tickTime=1000`, and five seconds more. */
+/** The longest times in docs/reference/networks.md with `tickTime=1000`, and five seconds more. */
 const DETECTION_SECONDS = { usual: 35, hungDisk: 70 };
 
 /** Machines by server id. */

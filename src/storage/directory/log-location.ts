@@ -84,7 +84,7 @@ export async function missingLogAdvice(disk: Disk, paths: StoragePaths): Promise
   }
   return (
     `${findLogAdvice(paths)} If the log is permanently lost, see "Missing log" in ` +
-    'docs/operating/disk-faults.md. Unless a backup is newer, a standalone server can start from ' +
+    'docs/reference/disk-faults.md. Unless a backup is newer, a standalone server can start from ' +
     `its newest snapshot after "${acceptLossCommand(paths)}". ${SNAPSHOT_LOSS}`
   );
 }

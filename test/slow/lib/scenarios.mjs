@@ -11,7 +11,7 @@ const SERVERS = ['leader', 'follower'];
 const OUTAGE_SECONDS = [1, 3, 5, 8];
 /** Longer than every session timeout, so that a client which does not move loses its session. */
 const LASTING_MS = 35_000;
-/** The session timeout that docs/operating/timeouts.md asks for with the largest values here. */
+/** The session timeout that docs/reference/networks.md asks for with the largest values here. */
 export const LONG_SESSION_SECONDS = 40;
 const DEFAULTS = { sessionSeconds: [6, 18, 30], pauseMs: 100 };
 
