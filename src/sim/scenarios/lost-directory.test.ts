@@ -163,6 +163,7 @@ describe('the clients of a member without its directory', () => {
     for (const { disk } of later) disk.loseDirectory('/data');
     await bench.wait(13);
     expect(await bench.answer(reader.exists('/'))).toBe(Err.ok);
+    expect(first.status?.service()).toMatchObject({ clients: 'existing-only', servesReads: true });
   });
 });
 
