@@ -13,6 +13,7 @@ import type { Snapshotter } from '../replica/snapshotter.ts';
 import type { Connection } from '../server/connection.ts';
 import type { ServerContext } from '../server/context.ts';
 import {
+  answersCommands,
   type Condition,
   HEALTHY,
   type ReplicationFacts,
@@ -302,7 +303,7 @@ export class ProcessStatus implements ServerStatus {
   }
 
   serving(): boolean {
-    return this.service().servesReads;
+    return answersCommands(this.service());
   }
 
   diagnosis(): Diagnosis | null {

@@ -3,7 +3,12 @@ import type { Histogram, Summary } from '../base/summary.ts';
 import type { AdmissionStatus } from '../cluster/admission/status.ts';
 import type { ServicePlan } from '../cluster/lineage/service-plan.ts';
 import type { TransportSecurity } from '../io/transport-security.ts';
-import type { ServerPhase, ServiceState, Volume } from '../server/service/state.ts';
+import {
+  answersCommands,
+  type ServerPhase,
+  type ServiceState,
+  type Volume,
+} from '../server/service/state.ts';
 import type { UndoHistoryShortfall } from '../storage/undo/undo-shortfall-monitor.ts';
 import type { Diagnosis } from './diagnosis.ts';
 import type { LimitUsage } from './limit-usage.ts';
@@ -212,7 +217,7 @@ export interface ServerStatus {
   limitUsage?(): readonly LimitUsage[];
   /** True while a timeout for peers is longer than configured. */
   isBackedOff?(): boolean;
-  /** Short for `service().servesReads`. */
+  /** Short for `answersCommands(service())`. */
   serving(): boolean;
   /** The most urgent reason that needs an operator, in the form that releases read. */
   diagnosis?(): Diagnosis | null;
@@ -232,7 +237,7 @@ export interface ServerStatus {
 
 /** Null while the server neither serves nor takes part in a quorum. */
 export function knownMode(status: ServerStatus, service: ServiceState): ServerMode | null {
-  return service.servesReads || service.countsForQuorum ? status.mode() : null;
+  return answersCommands(service) || service.countsForQuorum ? status.mode() : null;
 }
 
 /** The size of a server's files. */

@@ -23,6 +23,8 @@ async function zkServerStatus({ directory, server }: TestRun): Promise<string> {
 }
 
 const healthOf = async (run: TestRun) => JSON.parse(await run.word('hlth'));
+const metricsOf = async ({ server }: TestRun) =>
+  (await new HttpClient(server.httpUrl).get('/metrics')).text;
 
 /** Its memory may become the last copy, so probes must pass, and operators must get answers. */
 async function expectKeptAlive(run: TestRun): Promise<void> {
@@ -49,8 +51,12 @@ it('a member without its directory stays alive while it disconnects its clients'
   renameSync(data, moved);
   await client.closed;
   await expectKeptAlive(run);
+  const { service } = await healthOf(run);
+  expect(service).toMatchObject({ clients: 'disconnected', servesReads: false });
+  expect(await metricsOf(run)).toContain('\nquoll_serving 0\n');
 
   renameSync(moved, data);
   await until(async () => (await healthOf(run)).service.acceptsSessions);
   expect(await (await run.client()).create('/a')).toBe(0);
+  expect(await metricsOf(run)).toContain('\nquoll_serving 1\n');
 });

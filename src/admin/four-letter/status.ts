@@ -1,7 +1,7 @@
 import type { WordResponse } from '../../server/accept/handshake.ts';
 import type { Connection } from '../../server/connection.ts';
 import type { ServerContext } from '../../server/context.ts';
-import { hasReason, lacksDiskSpace } from '../../server/service/state.ts';
+import { answersCommands, hasReason, lacksDiskSpace } from '../../server/service/state.ts';
 import { nodeCount, outstandingRequests } from '../metrics/figures.ts';
 import type { ServerStatus } from '../status.ts';
 import { connectionLines } from './connections.ts';
@@ -65,6 +65,6 @@ export function resetServer(status: ServerStatus, connection: Pick<Connection, '
 /** `isro`. Clients use it to look for a better server, and with a full tree there is none. */
 export function readOnlyText(status: ServerStatus): string {
   const service = status.service();
-  if (!service.servesReads) return 'null';
+  if (!answersCommands(service)) return 'null';
   return hasReason(service, 'read-only') || lacksDiskSpace(service) ? 'ro' : 'rw';
 }

@@ -1,6 +1,11 @@
 import { Summary } from '../../base/summary.ts';
 import type { InstantPeer } from '../../io/memory/instant-network.ts';
-import { HEALTHY, type ServiceFacts, serviceState } from '../../server/service/state.ts';
+import {
+  answersCommands,
+  HEALTHY,
+  type ServiceFacts,
+  serviceState,
+} from '../../server/service/state.ts';
 import { TestServer } from '../../server/test-server.test-helper.ts';
 import { type ServerStatus, versionText } from '../status.ts';
 import { createFourLetterWords } from './words.ts';
@@ -15,7 +20,7 @@ export function statusWith(
   facts: Partial<ServiceFacts>,
 ): Pick<ServerStatus, 'service' | 'serving'> {
   const service = serviceState({ ...HEALTHY, ...facts });
-  return { service: () => service, serving: () => service.servesReads };
+  return { service: () => service, serving: () => answersCommands(service) };
 }
 
 export const STATUS: ServerStatus = {

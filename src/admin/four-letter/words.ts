@@ -1,6 +1,7 @@
 import { ACCESS, WORDS_OF_ALL_TENANTS } from '../../security/access.ts';
 import type { WordResponse } from '../../server/accept/handshake.ts';
 import type { Connection } from '../../server/connection.ts';
+import { answersCommands } from '../../server/service/state.ts';
 import type { ServerStatus } from '../status.ts';
 import {
   configurationText,
@@ -84,9 +85,11 @@ export function createFourLetterWords(status: ServerStatus): FourLetterWords {
       return `${word} is not executed because ${NEEDS_READ_ACCESS}.\n`;
     }
     // Health checks use these two words. The others stay available for finding the cause.
-    const { servesReads, clients, reasons } = status.service();
-    const isUnready = (word === 'srvr' || word === 'stat') && clients === 'existing-only';
-    const isServing = connection !== null && servesReads && !isUnready;
+    const service = status.service();
+    const { servesReads, clients, reasons } = service;
+    const isReady = servesReads && clients !== 'existing-only';
+    const isCheck = word === 'srvr' || word === 'stat';
+    const isServing = connection !== null && (isCheck ? isReady : answersCommands(service));
     if (word === 'srvr' && !isServing) return `${NOT_SERVING}\n${lostDirectoryLine(reasons)}`;
     const text = isServing ? ANSWERS[word]?.(status, connection) : undefined;
     return text ?? always[word]?.(status, traceMask) ?? NOT_SERVING + (word === 'hash' ? '' : '\n');

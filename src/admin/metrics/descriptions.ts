@@ -41,7 +41,8 @@ const SERVICE: MetricGroup = {
     'server_state peer_state':
       'The role, as text. `leading - synchronization` means elected but not yet serving.',
     quoll_info: 'Always 1, with the version and the role as labels',
-    quoll_serving: '1 if the server answers reads. A lost data directory does not clear it.',
+    quoll_serving:
+      '1 if the server answers the reads of connected clients. After the loss of its data directory, it is 0 while the server disconnects them, and stays 1 if no quorum can write.',
     quoll_is_leader: '1 on the leader of an ensemble',
     quoll_accepts_sessions:
       '1 if a new client gets a session. `/readyz` depends on this value alone.',

@@ -66,10 +66,15 @@ export class DeletedFileMonitor {
     return this.missing?.takesSnapshots !== false;
   }
 
-  get conditions(): Condition[] {
+  /** See `DiskFaultPolicy.isDetachedAlone`. */
+  conditions(isDetachedAlone: boolean): Condition[] {
     const conditions: Condition[] = this.isWritable ? [] : [{ code: 'data-directory-unwritable' }];
     if (this.missing === null) return conditions;
-    if (this.isDetached) return [this.options.lastSnapshot.condition];
+    if (this.isDetached) {
+      const lost = this.options.lastSnapshot.condition;
+      // It fails every write of its clients, which another server would accept.
+      return [isDetachedAlone ? { ...lost, clients: 'disconnected' } : lost];
+    }
     const code = this.options.replica.writes.isHeld ? 'log-missing' : 'files-missing';
     return [...conditions, { code }];
   }

@@ -131,8 +131,8 @@ export class DiskFaultPolicy {
     return this.heldUpChecks >= CHECKS_BEFORE_DISCONNECT;
   }
 
-  /** A detached server fails every write of its clients, which another server would accept. */
-  get sendsClientsAway(): boolean {
+  /** Its directory has been lost for seconds, while a quorum of the other voters can write. */
+  get isDetachedAlone(): boolean {
     return this.detachedChecks >= DETACHED_CHECKS_BEFORE_DISCONNECT;
   }
 

@@ -13,7 +13,13 @@ import type { PeerAddress } from '../../cluster/transport/peers.ts';
 import type { Clock } from '../../io/clock.ts';
 import type { QuorumSpec } from '../../paxos/quorum.ts';
 import type { Replica } from '../../replica/replica.ts';
-import { HEALTHY, hasReason, isDiskBlocked, serviceState } from '../../server/service/state.ts';
+import {
+  answersCommands,
+  HEALTHY,
+  hasReason,
+  isDiskBlocked,
+  serviceState,
+} from '../../server/service/state.ts';
 import type { Peering } from '../roles/peering.ts';
 import { ReplicatedRole } from '../roles/replicated.ts';
 import type { ReplicaInputs } from './create-replica.ts';
@@ -164,7 +170,7 @@ export class PeerStatusPoll {
       id: role.serverId,
       service,
       isServing:
-        service.countsForQuorum || (service.servesReads && service.clients !== 'read-only'),
+        service.countsForQuorum || (answersCommands(service) && service.clients !== 'read-only'),
       refusesWrites: hasReason(service, 'disk-full'),
       isDiskStalled: isDiskBlocked(service),
       followers: status.ensemble?.followers() ?? null,

@@ -141,7 +141,7 @@ export class ReplicaInstance {
       disk,
       conditions: () => [
         ...disk.conditions,
-        ...this.files.conditions,
+        ...this.files.conditions(disk.isDetachedAlone),
         ...this.progress.conditions,
         ...(peering?.slowConditions ?? []),
         ...(member?.admissionStatus.isRemoved ? [{ code: 'removed-voter' } as const] : []),

@@ -9,8 +9,7 @@ import { compareBallots, sameBallot } from '../../paxos/ballot.ts';
 import { isVoterIn } from '../../paxos/configuration.ts';
 import type { Replica } from '../../replica/replica.ts';
 import type { DroppedClients } from '../../server/client-port.ts';
-import { REASONS } from '../../server/service/reasons.ts';
-import type { ReplicationFacts, ServiceState } from '../../server/service/state.ts';
+import { clientsOf, type ReplicationFacts, type ServiceState } from '../../server/service/state.ts';
 import type { DiskFaultPolicy } from '../disk/policy.ts';
 import { LagMonitor } from './lag-monitor.ts';
 import type { StartWaitState } from './peering.ts';
@@ -183,7 +182,7 @@ export class EnsembleAvailability implements Availability {
       if (this.options.replica.areWritesBlocked) this.dropWriters(drop);
       this.checkLag();
       if (!this.mayRefuseClients && ++this.checks % CHECKS_PER_SERVICE_STATE !== 0) return;
-      const refusesClients = this.options.disk.sendsClientsAway || disconnectsAtOnce(service());
+      const refusesClients = disconnectsAtOnce(service());
       if (refusesClients && !this.refusing) drop('all');
       this.refusing = refusesClients;
     });
@@ -196,7 +195,7 @@ export class EnsembleAvailability implements Availability {
   /** The inputs by which the service state disconnects clients, which are much cheaper than it. */
   private get mayRefuseClients(): boolean {
     const { ensemble, replica, disk, isContested } = this.options;
-    if (this.refusing || disk.refusesClients || disk.sendsClientsAway) return true;
+    if (this.refusing || disk.refusesClients || disk.isDetachedAlone) return true;
     if (isContested?.() === true) return true;
     return !ensemble.leaderServes && replica.paxos.status.role === 'leader';
   }
@@ -288,6 +287,6 @@ export class EnsembleAvailability implements Availability {
 /** With an unreachable leader, `shouldFailOver` decides for each connected client. */
 function disconnectsAtOnce({ reasons }: ServiceState): boolean {
   return reasons.some(
-    ({ code }) => code !== 'leader-unreachable' && REASONS[code].clients === 'disconnected',
+    (reason) => reason.code !== 'leader-unreachable' && clientsOf(reason) === 'disconnected',
   );
 }

@@ -30,6 +30,8 @@ export interface Condition {
   readonly advice?: string;
   /** The servers to look at. */
   readonly servers?: readonly number[];
+  /** Replaces the row's value, where the effect on clients depends on the other servers. */
+  readonly clients?: ClientHandling;
 }
 
 /** What a server's role knows of the leader. */
@@ -141,19 +143,37 @@ export interface ServiceState {
 
 /** What a server does for clients and peers, and why. All health reports derive from this. */
 export function serviceState(facts: ServiceFacts): ServiceState {
-  const conditions = conditionsOf(facts).sort((a, b) => rank(b.code) - rank(a.code));
+  const conditions = conditionsOf(facts).sort((a, b) => rank(b) - rank(a));
   const rows = conditions.map(({ code }) => REASONS[code]);
-  const clients = rows[0]?.clients ?? 'served';
-  const isInterrupted = clients === 'disconnected' || rows.some((row) => row.clients === 'waiting');
+  const handlings = conditions.map(clientsOf);
+  const clients = handlings[0] ?? 'served';
   return {
     acceptsSessions: clients === 'served' && !rows.some((row) => row.delaysSessions),
     acceptsWrites: rows.every((row) => row.acceptsWrites),
     countsForQuorum: facts.isVoter && rows.every((row) => row.countsForQuorum),
-    servesReads: clients === 'read-only' || !isInterrupted,
+    servesReads: allowsReads(handlings),
     clients,
     lagMs: facts.lagMs,
     reasons: conditions.map(reasonOf),
   };
+}
+
+/**
+ * Whether `mntr` and the other words and HTTP commands that need a replica are answered. It differs
+ * from `servesReads` only on a server that disconnects its clients because its data directory is
+ * lost. Its memory may become the last copy, so operators must still be able to inspect it.
+ */
+export function answersCommands({ reasons }: ServiceState): boolean {
+  return allowsReads(reasons.map(({ code }) => REASONS[code].clients));
+}
+
+function allowsReads(handlings: readonly ClientHandling[]): boolean {
+  if (handlings.includes('disconnected')) return false;
+  return handlings.includes('read-only') || !handlings.includes('waiting');
+}
+
+export function clientsOf({ code, clients }: Condition): ClientHandling {
+  return clients ?? REASONS[code].clients;
 }
 
 function conditionsOf(facts: ServiceFacts): Condition[] {
@@ -226,11 +246,10 @@ function archiveConditions({ archive }: ServiceFacts): Condition[] {
   return conditions;
 }
 
-function rank(code: ReasonCode): number {
-  const { clients, acceptsWrites, severity } = REASONS[code];
-  return (
-    4 * CLIENT_HANDLING.indexOf(clients) + (acceptsWrites ? 0 : 2) + Number(severity !== 'note')
-  );
+function rank(condition: Condition): number {
+  const { acceptsWrites, severity } = REASONS[condition.code];
+  const handling = CLIENT_HANDLING.indexOf(clientsOf(condition));
+  return 4 * handling + (acceptsWrites ? 0 : 2) + Number(severity !== 'note');
 }
 
 function reasonOf(condition: Condition): Reason {

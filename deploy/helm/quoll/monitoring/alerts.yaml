@@ -50,7 +50,7 @@ groups:
           summary: "{{ $labels.instance }} reports {{ $labels.reason }}"
           description: "For the steps, run quoll explain {{ $labels.reason }}"
       - alert: QuollDataDirectoryLost
-        # Such a server still answers reads, and a restart may lose the only copy of the data.
+        # Such a server may still answer reads, and a restart may lose the only copy of the data.
         expr: quoll_reason{reason="data-directory-lost"}
         for: 1m
         labels: {severity: critical}
