@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { SimClock } from '../io/memory/clock.ts';
 import { HEALTHY, serviceState } from '../server/service/state.ts';
-import { alertConditions } from './alert-conditions.ts';
+import { divergentData, frequentElections, lowDescriptors } from './alert-conditions.ts';
 import { certificateExpiry } from './certificate-expiry.ts';
 
 const MIB = 2 ** 20;
@@ -16,10 +16,15 @@ function server() {
     openFileDescriptors: () => 850,
     maxFileDescriptors: () => 1_000,
   };
-  const source = alertConditions(status, clock);
+  const sources = [
+    frequentElections(status, clock),
+    lowDescriptors(status),
+    () => divergentData(status),
+  ];
   const after = (minutes: number): string => {
     clock.advance(60_000 * minutes);
-    const { reasons } = serviceState({ ...HEALTHY, conditions: source() });
+    const conditions = sources.flatMap((source) => source());
+    const { reasons } = serviceState({ ...HEALTHY, conditions });
     return reasons.map(({ severity, code }) => `${severity} ${code}`).join();
   };
   return { status, after };
@@ -65,7 +70,8 @@ it('notes a short-lived certificate seven days before it expires', () => {
   const clock = new SimClock();
   const expiresAtMs = clock.wallMs() + 8 * DAY_MS;
   const tls = { expiresAtMs, renewalDueAtMs: expiresAtMs - 2 * DAY_MS };
-  const source = certificateExpiry({ tls: (name) => (name === 'client' ? tls : null) }, clock);
+  const status = { tls: (name) => (name === 'client' ? tls : null) };
+  const source = () => certificateExpiry(status, clock.wallMs());
   expect(source()).toEqual([]);
   clock.advance(DAY_MS);
   expect(source()).toMatchObject([{ code: 'certificate-expiring' }]);

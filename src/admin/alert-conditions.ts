@@ -1,22 +1,14 @@
 // Notes for the alerts that Prometheus computes from other metrics than `quoll_reason`. They have
 // the alerts' thresholds, so that an operator who is paged finds the cause in `quoll status`.
 import type { Clock } from '../io/clock.ts';
-import type { Condition } from '../server/service/state.ts';
+import type { Condition, ConditionSource } from '../server/service/state.ts';
 import type { ServerStatus } from './status.ts';
 
 const ELECTIONS_MAX = 5;
 const ELECTIONS_WINDOW_MS = 15 * 60_000;
 const DESCRIPTORS_SHARE_MAX = 0.85;
-/** Before Linux 6.2, counting the descriptors takes a listing of all of them. */
-const DESCRIPTORS_EVERY_MS = 60_000;
 
-export function alertConditions(status: ServerStatus, clock: Clock): () => Condition[] {
-  const elections = frequentElections(status, clock);
-  const descriptors = lowDescriptors(status, clock);
-  return () => [...elections(), ...descriptors(), ...divergentData(status)];
-}
-
-function frequentElections(status: ServerStatus, clock: Clock): () => Condition[] {
+export function frequentElections(status: ServerStatus, clock: Clock): ConditionSource {
   let counted = 0;
   let latestAtMs: number[] = [];
   return () => {
@@ -30,17 +22,13 @@ function frequentElections(status: ServerStatus, clock: Clock): () => Condition[
   };
 }
 
-function lowDescriptors(status: ServerStatus, clock: Clock): () => Condition[] {
-  let checkedAtMs = Number.NEGATIVE_INFINITY;
+export function lowDescriptors(status: ServerStatus): ConditionSource {
   let max = -1;
   let open = -1;
   return () => {
-    if (clock.monotonicMs() - checkedAtMs >= DESCRIPTORS_EVERY_MS) {
-      checkedAtMs = clock.monotonicMs();
-      // Measuring needs a descriptor itself, so it fails when none is left.
-      max = knownOr(status.maxFileDescriptors(), max);
-      open = knownOr(status.openFileDescriptors(), open);
-    }
+    // Measuring needs a descriptor itself, so it fails when none is left.
+    max = knownOr(status.maxFileDescriptors(), max);
+    open = knownOr(status.openFileDescriptors(), open);
     if (max <= 0 || open <= DESCRIPTORS_SHARE_MAX * max) return [];
     return [{ code: 'file-descriptors-low', detail: `${open} of ${max} in use` }];
   };
@@ -50,7 +38,7 @@ function knownOr(measured: number, previous: number): number {
   return measured < 0 ? previous : measured;
 }
 
-function divergentData(status: ServerStatus): Condition[] {
+export function divergentData(status: ServerStatus): Condition[] {
   const conditions: Condition[] = [];
   const servers = status.ensemble?.admission?.()?.conflicts ?? [];
   // Without a leader, the diagnosis names the conflict.

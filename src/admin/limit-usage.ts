@@ -7,8 +7,6 @@ import type { Condition } from '../server/service/state.ts';
 
 /** A limit counts as reached for this long after a refusal, so that a poll does not miss it. */
 const FULL_FOR_MS = 60_000;
-/** A measurement visits every connection. */
-const MEASURE_EVERY_MS = 1_000;
 
 /** How much of a shared limit is in use, in its own unit. */
 export interface LimitUsage {
@@ -103,8 +101,6 @@ export class LimitUsageMonitor {
   private readonly refusals = new Map<LimitName, { count: number; lastMs: number }>();
   private readonly clock: Clock;
   private readonly measure: () => readonly LimitUsage[];
-  private conditions: readonly Condition[] = [];
-  private measuredMs = Number.NEGATIVE_INFINITY;
 
   constructor(clock: Clock, measure: () => readonly LimitUsage[]) {
     this.clock = clock;
@@ -113,15 +109,7 @@ export class LimitUsageMonitor {
 
   current(): readonly Condition[] {
     const nowMs = this.clock.monotonicMs();
-    if (nowMs - this.measuredMs >= MEASURE_EVERY_MS) {
-      this.measuredMs = nowMs;
-      this.conditions = this.conditionsOf(this.measure(), nowMs);
-    }
-    return this.conditions;
-  }
-
-  private conditionsOf(usages: readonly LimitUsage[], nowMs: number): Condition[] {
-    return usages.flatMap((one): Condition[] => {
+    return this.measure().flatMap((one): Condition[] => {
       const { name, used, max, setting } = one;
       const share = max > 0 ? used / max : 0;
       const origin = setting === undefined ? '' : `; ${setting} allows ${max}`;

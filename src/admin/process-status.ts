@@ -15,20 +15,22 @@ import type { ServerContext } from '../server/context.ts';
 import {
   answersCommands,
   type Condition,
+  type ConditionSource,
   HEALTHY,
   type ReplicationFacts,
+  type ServiceFacts,
   type ServiceState,
   serviceState,
 } from '../server/service/state.ts';
 import type { Storage } from '../storage/storage.ts';
 import type { EnsembleActivity } from './activity/activity.ts';
-import { alertConditions } from './alert-conditions.ts';
+import { ConditionSampler } from './condition-sampler.ts';
 import { CorruptFiles } from './corrupt-files.ts';
 import { type Diagnosis, mostUrgent } from './diagnosis.ts';
 import { ensembleStatus } from './ensemble-status.ts';
 import { type GossipSource, gossipStatus } from './gossip-status.ts';
 import type { EnsemblePoll } from './health/facts.ts';
-import { clientPortUsage, type LimitUsage, LimitUsageMonitor, tlsUsage } from './limit-usage.ts';
+import { clientPortUsage, type LimitUsage, tlsUsage } from './limit-usage.ts';
 import { LatencyHistograms } from './metrics/latency-histograms.ts';
 import type { OperatorActions } from './operator-actions.ts';
 import { type ReplicaFacts, replicaFacts } from './replica-facts.ts';
@@ -94,7 +96,10 @@ export interface InstanceSource {
     readonly isExhausted: boolean;
     readonly isStalled: boolean;
   };
-  readonly conditions: ConditionSource;
+  /** See `ProcessStatus.report`. */
+  readonly immediateConditions: ConditionSource;
+  /** Those that only inform. */
+  readonly sampledConditions: ConditionSource;
   readonly availability: { readonly mode: ServerMode; readonly facts: ReplicationFacts };
   /** Null for a standalone server. */
   readonly ensemble: EnsembleConfig | null;
@@ -125,9 +130,6 @@ export interface ClientAccess {
   accept(stream: Stream): Connection | null;
 }
 
-/** The conditions that hold now; usually none. */
-export type ConditionSource = () => readonly Condition[];
-
 /** The status of a server from process start to exit. Replica instances attach to it in turn. */
 export class ProcessStatus implements ServerStatus {
   readonly version: string = versionText(VERSION, BUILT_AT);
@@ -136,6 +138,7 @@ export class ProcessStatus implements ServerStatus {
   readonly loopDelay: ReturnType<ProcessProbe['measureLoopDelay']>;
   readonly latencies: LatencyHistograms = new LatencyHistograms();
   readonly corruptFiles: CorruptFiles;
+  readonly sampler: ConditionSampler;
   phase: ServerPhase = 'starting';
   ensemble: EnsembleStatus | null = null;
   gossip: GossipStatus | null = null;
@@ -174,11 +177,9 @@ export class ProcessStatus implements ServerStatus {
     logger: Logger = silentLogger,
   ) {
     this.log = new ServiceStateLogger(logger);
-    const limits = new LimitUsageMonitor(clock, () => this.limitUsage());
-    this.report(() => limits.current());
     this.corruptFiles = new CorruptFiles(clock);
-    this.report(() => this.corruptFiles.conditions);
-    this.report(alertConditions(this, clock));
+    this.sampler = new ConditionSampler(clock);
+    this.sampler.add(() => (this.instance === null ? [] : sampledConditionsOf(this.instance)));
     this.config = config;
     this.clock = clock;
     this.process = process;
@@ -204,6 +205,8 @@ export class ProcessStatus implements ServerStatus {
   /** Ignored once a shutdown has started. */
   enter(phase: ServerPhase): void {
     if (this.phase !== 'stopping' && this.phase !== 'stopped') this.phase = phase;
+    // The samples may be of another replica instance, or of none.
+    this.sampler.expire();
   }
 
   attach(instance: InstanceSource): void {
@@ -241,8 +244,8 @@ export class ProcessStatus implements ServerStatus {
   }
 
   /**
-   * Adds a source of conditions to the service state, and returns the function that removes it.
-   * The source is called at every handshake, so it must be cheap.
+   * Adds a source of conditions that can change what the server does, and returns the function that
+   * removes it. Handshakes call it, so it must be cheap. Other sources belong in `sampler`.
    */
   report(source: ConditionSource): () => void {
     this.sources.add(source);
@@ -264,38 +267,45 @@ export class ProcessStatus implements ServerStatus {
   }
 
   service(): ServiceState {
+    const { instance } = this;
+    return serviceState({
+      ...this.immediateFacts(this.sampler.current()),
+      ...this.spaceWithoutUndoHistory(),
+      archive: this.archive,
+      ...(instance && {
+        hasSnapshotFailed: instance.snapshotter.isFailing,
+        treeBytes: instance.replica.state.tree.bytesUsed,
+        sequenceCounter: instance.sequences.highest,
+        hasMembershipMismatch: instance.hasMembershipMismatch(),
+      }),
+    });
+  }
+
+  /** The same state for the server's own decisions. It may omit the reasons that only inform. */
+  immediateService(): ServiceState {
+    return serviceState(this.immediateFacts([]));
+  }
+
+  private immediateFacts(sampled: readonly Condition[]): ServiceFacts {
     const { instance, phase } = this;
-    const conditions = [...this.sources].flatMap((source) => source());
+    const conditions = [...sampled, ...[...this.sources].flatMap((source) => source())];
     const diagnosis = this.diagnosis();
     if (diagnosis !== null && !conditions.some(({ code }) => code === diagnosis.cause))
       conditions.unshift({ code: diagnosis.cause, servers: diagnosis.servers });
-    const facts = {
-      phase,
-      ...this.spaceWithoutUndoHistory(),
-      archive: this.archive,
-      conditions,
-    };
-    if (instance === null) return serviceState({ ...HEALTHY, ...facts, hasLeader: false });
-    const { disk } = instance;
-    conditions.push(...instance.conditions());
-    const unreached = instance.admission?.()?.unreached ?? [];
-    if (unreached.length > 0) conditions.push({ code: 'voter-unreachable', servers: unreached });
-    if (instance.replica.digests.isDisputed) conditions.push({ code: 'digest-mismatch' });
-    const { guarding } = instance.replica.state;
-    if (guarding !== 'none')
-      conditions.push({ code: guarding === 'held' ? 'subtree-guarded' : 'guard-abandoned' });
-    return serviceState({
+    if (instance === null) return { ...HEALTHY, phase, conditions, hasLeader: false };
+    const { disk, replica } = instance;
+    conditions.push(...instance.immediateConditions());
+    if (replica.digests.isDisputed) conditions.push({ code: 'digest-mismatch' });
+    return {
+      ...HEALTHY,
       ...instance.availability.facts,
-      ...facts,
+      phase,
+      conditions,
       isDiskFull: disk.fullDisk === 'own',
       isDiskExhausted: disk.isExhausted,
       isDiskStalled: disk.isStalled,
-      hasSnapshotFailed: instance.snapshotter.isFailing,
-      treeBytes: instance.replica.state.tree.bytesUsed,
-      isTreeFull: instance.replica.state.isFull,
-      sequenceCounter: instance.sequences.highest,
-      hasMembershipMismatch: instance.hasMembershipMismatch(),
-    });
+      isTreeFull: replica.state.isFull,
+    };
   }
 
   isBackedOff(): boolean {
@@ -303,7 +313,7 @@ export class ProcessStatus implements ServerStatus {
   }
 
   serving(): boolean {
-    return answersCommands(this.service());
+    return answersCommands(this.immediateService());
   }
 
   diagnosis(): Diagnosis | null {
@@ -389,6 +399,17 @@ export class ProcessStatus implements ServerStatus {
     });
     instance?.sequences.step(slot);
   }
+}
+
+function sampledConditionsOf(instance: InstanceSource): Condition[] {
+  const conditions = [...instance.sampledConditions()];
+  const { unreached = [], isRemoved = false } = instance.admission?.() ?? {};
+  if (isRemoved) conditions.push({ code: 'removed-voter' });
+  if (unreached.length > 0) conditions.push({ code: 'voter-unreachable', servers: unreached });
+  const { guarding } = instance.replica.state;
+  if (guarding !== 'none')
+    conditions.push({ code: guarding === 'held' ? 'subtree-guarded' : 'guard-abandoned' });
+  return conditions;
 }
 
 function withMoreFree(volume: Volume | null | undefined, bytes: number): Volume[] {

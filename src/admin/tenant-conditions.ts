@@ -1,35 +1,19 @@
 import { printable } from '../base/printable.ts';
-import type { Clock } from '../io/clock.ts';
 import { isDelay } from '../protocol/use.ts';
 import type { ServerContext } from '../server/context.ts';
 import { nearLimits } from '../server/policy/near-limits.ts';
 import type { Condition } from '../server/service/state.ts';
 import { Identities } from '../state/identities.ts';
 import { aliasesFor } from './metrics/policy.ts';
-import type { ConditionSource, ProcessStatus } from './process-status.ts';
 
-const CHECK_EVERY_MS = 1_000;
 const NAMED_MAX = 3;
 
 /** Reports policy entries that are near a limit, or have lately refused or delayed tenants. */
 export function tenantConditions(
-  status: ProcessStatus,
-  clock: Clock,
+  context: ServerContext | undefined,
   revealsNames: boolean,
-): ConditionSource {
-  let checkedMs = Number.NEGATIVE_INFINITY;
-  let conditions: Condition[] = [];
-  return () => {
-    if (status.clients === null) return [];
-    if (clock.monotonicMs() - checkedMs >= CHECK_EVERY_MS) {
-      checkedMs = clock.monotonicMs();
-      conditions = conditionsOf(status.clients.context, revealsNames);
-    }
-    return conditions;
-  };
-}
-
-function conditionsOf(context: ServerContext, revealsNames: boolean): Condition[] {
+): Condition[] {
+  if (context === undefined) return [];
   const { state, policyMonitor } = context;
   const near = nearLimits(context);
   const current = policyMonitor.current.filter(({ isDryRun }) => !isDryRun);

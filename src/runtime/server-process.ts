@@ -1,8 +1,4 @@
-import { certificateExpiry } from '../admin/certificate-expiry.ts';
-import { ioSaturation } from '../admin/io-saturation.ts';
 import { ProcessStatus } from '../admin/process-status.ts';
-import { tenantConditions } from '../admin/tenant-conditions.ts';
-import { unenforcedQuotas } from '../admin/unenforced-quotas.ts';
 import { errorOf } from '../base/error-of.ts';
 import { KeyFile } from '../cluster/transport/key-file.ts';
 import { hasSecretFiles } from '../config/secret-files.ts';
@@ -20,8 +16,8 @@ import { clientCommands } from './operator/clients.ts';
 import { ConnectionShedder } from './operator/connection-shedder.ts';
 import { OperatorDispatcher } from './operator/dispatcher.ts';
 import { transferCommand } from './operator/transfer-leadership.ts';
-import { reloadFailures } from './reload-failures.ts';
 import type { RoleRunner } from './role-runner.ts';
+import { addSampledConditions } from './sampled-conditions.ts';
 import { checkPackagedDirectories } from './seed/packaged-directories.ts';
 import { startRole } from './startup/role-start.ts';
 import { RESTARTING, type StartOver, type StartOverRequest } from './startup/start-over.ts';
@@ -72,22 +68,7 @@ export class ServerProcess implements RunningServer {
     this.config = config;
     this.io = io;
     this.status = new ProcessStatus(config, io.clock, io.process, io.logger);
-    if (config.ignoredSecurityKeys.length > 0) {
-      this.status.report(() => [{ code: 'ignored-security-key' }]);
-    }
-    this.status.report(unenforcedQuotas(this.status, io.clock));
-    this.status.report(tenantConditions(this.status, io.clock, config.http.revealsNames));
-    this.status.report(() => this.status.clients?.context.largeMessages.conditions() ?? []);
-    this.status.report(certificateExpiry(this.status, io.clock));
-    this.status.report(() => reloadFailures(this.io));
-    this.status.report(() => {
-      const servers = io.security?.peers?.failingPeers ?? [];
-      return servers.length === 0 ? [] : [{ code: 'peer-handshake-failed', servers }];
-    });
-    this.status.report(() =>
-      this.status.lateWrites.isDetected ? [{ code: 'zookeeper-has-run' }] : [],
-    );
-    if (config.ioThreads === 0) this.suggestIoThreads();
+    addSampledConditions(this.status, config, () => this.io);
     this.listener = new ClientListener(config, io, this.status);
     this.lineage = new LineageCommands(config, io, () => this.status.serving());
     this.status.lineage = this.lineage;
@@ -129,10 +110,10 @@ export class ServerProcess implements RunningServer {
     try {
       this.io.onStatus?.(this.status);
       const volumeNotes = await warnOfTemporaryVolumes(this.io, this.config);
-      this.status.report(() => volumeNotes);
+      this.status.sampler.add(() => volumeNotes);
       await this.loadCredentials();
       const unusedData = await checkPackagedDirectories(this.config, this.io);
-      this.status.report(() => unusedData);
+      this.status.sampler.add(() => unusedData);
       if (hasSecretFiles(this.config))
         this.stopReloading = startTask(this.io.clock, 'secretReload', () => void this.reload());
       const started = this.startRole(this.io);
@@ -198,13 +179,6 @@ export class ServerProcess implements RunningServer {
     const { failed } = this.io;
     if (failed?.aborted) void this.close();
     else failed?.addEventListener('abort', () => void this.close());
-  }
-
-  private suggestIoThreads(): void {
-    const { status, io } = this;
-    const measure = io.process?.measureLoopLoad?.();
-    const requests = (): number => status.clients?.context.traffic.packetsReceived ?? 0;
-    if (measure !== undefined) status.report(ioSaturation(io.clock, measure, requests));
   }
 
   private async loadCredentials(): Promise<void> {

@@ -49,7 +49,7 @@ function addOptionalParts(status: ProcessStatus): void {
   assert(monitor !== undefined);
   const current = monitor.current.flatMap((one) => [one, { ...one, reason: 'slowFrom' as const }]);
   vi.spyOn(monitor, 'current', 'get').mockReturnValue(current);
-  status.report(() => [{ code: 'slow-disk' }]);
+  status.sampler.add(() => [{ code: 'slow-disk' }]);
   status.ensemble = withZeros({
     electionMs: new Histogram(),
     peerState: () => 'leading - broadcast',

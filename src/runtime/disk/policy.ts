@@ -118,12 +118,17 @@ export class DiskFaultPolicy {
   }
 
   get conditions(): Condition[] {
-    const { clock, replica, slowWriteMs, hasDiskSpace } = this.options;
+    const { hasDiskSpace } = this.options;
     const conditions: Condition[] = [];
     if (this.fullDisk === 'quorum') conditions.push({ code: 'quorum-disks-full' });
     if (this.isBlocked && this.awaitsSpace) conditions.push({ code: 'awaiting-disk-space' });
     if (!hasDiskSpace() && this.acceptsWrites) conditions.push({ code: 'reserve-in-use' });
-    return [...conditions, ...slowDiskConditions(replica.writes, slowWriteMs, clock.monotonicMs())];
+    return conditions;
+  }
+
+  get slowConditions(): Condition[] {
+    const { clock, replica, slowWriteMs } = this.options;
+    return slowDiskConditions(replica.writes, slowWriteMs, clock.monotonicMs());
   }
 
   /** A server that cannot apply would serve increasingly stale reads and no watch events. */

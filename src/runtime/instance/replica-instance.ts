@@ -139,13 +139,12 @@ export class ReplicaInstance {
       snapshotter: this.snapshotter,
       sequences: new SequenceOverflowMonitor(replica.state.tree, logger),
       disk,
-      conditions: () => [
+      immediateConditions: () => [
         ...disk.conditions,
         ...this.files.conditions(disk.isDetachedAlone),
         ...this.progress.conditions,
-        ...(peering?.slowConditions ?? []),
-        ...(member?.admissionStatus.isRemoved ? [{ code: 'removed-voter' } as const] : []),
       ],
+      sampledConditions: () => [...disk.slowConditions, ...(peering?.slowConditions ?? [])],
       gossip: this.gossip,
       hasMembershipMismatch: () => member?.hasMembershipMismatch === true,
       isBackedOff: () => peering?.isBackedOff === true,
@@ -240,7 +239,7 @@ export class ReplicaInstance {
       fourLetterWord: listener.fourLetterWord,
       answerOperator: listener.answerOperator,
       availability: this.availability,
-      service: () => status.service(),
+      service: () => status.immediateService(),
     });
   }
 
@@ -285,7 +284,7 @@ export class ReplicaInstance {
     this.followMembership();
     this.availability.start(
       (which) => this.clientPort.drop(which),
-      () => status.service(),
+      () => status.immediateService(),
     );
     this.startScrubber();
     this.startChecks();

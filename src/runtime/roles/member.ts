@@ -168,9 +168,11 @@ export class MemberRole extends ReplicatedRole implements ServerRole {
   /** Reports what keeps this server from working with its peers, until the role closes. */
   reportTo(status: ProcessStatus): void {
     const detector = new LoopbackBindDetector(this.config, this.listener, this.io);
-    const unregister = status.report(() => [
+    const stopSampling = status.sampler.add(() => [
       ...detector.conditions,
       ...rejectedCredentials(this),
+    ]);
+    const unregister = status.report(() => [
       ...this.setAsideWithoutLeader(),
       ...(this.awaitedByConversion !== null && !this.lineage.refusesClients
         ? [{ code: 'awaiting-empty-voters', servers: this.awaitedByConversion } as const]
@@ -178,6 +180,7 @@ export class MemberRole extends ReplicatedRole implements ServerRole {
     ]);
     this.stopReporting = () => {
       detector.stop();
+      stopSampling();
       unregister();
     };
   }

@@ -29,3 +29,9 @@ export const REASONS: Readonly<Record<ReasonCode, Row>> = {
   ...CLIENTS,
   ...limitReasons(),
 };
+
+/** The reason changes nothing that a server does, so `ConditionSampler` may compute it. */
+export function onlyInforms(code: ReasonCode): boolean {
+  const { clients, acceptsWrites, countsForQuorum, delaysSessions } = REASONS[code];
+  return clients === 'served' && acceptsWrites && countsForQuorum && delaysSessions !== true;
+}

@@ -34,6 +34,13 @@ export interface Condition {
   readonly clients?: ClientHandling;
 }
 
+/** The conditions that hold now; usually none. */
+export type ConditionSource = () => readonly Condition[];
+
+export function conditionIf(holds: boolean, code: ReasonCode): Condition[] {
+  return holds ? [{ code }] : [];
+}
+
 /** What a server's role knows of the leader. */
 export interface ReplicationFacts {
   readonly isVoter: boolean;
