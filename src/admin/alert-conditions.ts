@@ -1,12 +1,12 @@
-// Notes for the alerts that Prometheus computes from other metrics than `quoll_reason`. They have
-// the alerts' thresholds, so that an operator who is paged finds the cause in `quoll status`.
+// Notes for the alerts that Prometheus computes from other metrics than `quoll_reason`.
+
 import type { Clock } from '../io/clock.ts';
+import { ALERT_THRESHOLDS } from '../server/service/alert-thresholds.ts';
 import type { Condition, ConditionSource } from '../server/service/state.ts';
 import type { ServerStatus } from './status.ts';
 
-const ELECTIONS_MAX = 5;
-const ELECTIONS_WINDOW_MS = 15 * 60_000;
-const DESCRIPTORS_SHARE_MAX = 0.85;
+const ELECTIONS_MAX = ALERT_THRESHOLDS.elections;
+const ELECTIONS_WINDOW_MS = ALERT_THRESHOLDS.electionsWindowMinutes * 60_000;
 
 export function frequentElections(status: ServerStatus, clock: Clock): ConditionSource {
   let counted = 0;
@@ -29,7 +29,7 @@ export function lowDescriptors(status: ServerStatus): ConditionSource {
     // Measuring needs a descriptor itself, so it fails when none is left.
     max = knownOr(status.maxFileDescriptors(), max);
     open = knownOr(status.openFileDescriptors(), open);
-    if (max <= 0 || open <= DESCRIPTORS_SHARE_MAX * max) return [];
+    if (max <= 0 || open <= ALERT_THRESHOLDS.descriptorsShare * max) return [];
     return [{ code: 'file-descriptors-low', detail: `${open} of ${max} in use` }];
   };
 }

@@ -1,8 +1,9 @@
+import { ALERT_THRESHOLDS } from '../server/service/alert-thresholds.ts';
 import type { Condition } from '../server/service/state.ts';
 import type { ProcessStatus } from './process-status.ts';
 
 /** The alert QuollCertificateExpiring fires this early, even for a short-lived certificate. */
-const ALERT_BEFORE_MS = 7 * 86_400_000;
+const ALERT_BEFORE_MS = ALERT_THRESHOLDS.certificateDays * 86_400_000;
 const SERVICES = ['client', 'quorum'] as const;
 
 /** Open connections survive the expiry, so nothing else shows that new ones fail. */

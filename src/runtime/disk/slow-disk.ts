@@ -1,8 +1,7 @@
 import type { DiskWriteQueue } from '../../replica/pipeline/writes.ts';
+import { ALERT_THRESHOLDS } from '../../server/service/alert-thresholds.ts';
 import type { Condition } from '../../server/service/state.ts';
 
-/** The threshold of the alert QuollSlowFsync. */
-const SLOW_MEAN_MS = 100;
 /** An idle server makes no new measurement, so the last one must expire. */
 const SLOW_MEMORY_MS = 30_000;
 
@@ -15,7 +14,7 @@ export function slowDiskConditions(
   if (nowMs - lastEndMs >= SLOW_MEMORY_MS) return [];
   // If writes are rare, the last three stand for the mean.
   const meanMs = recentAppends.trimmedMeanMs(nowMs) ?? fastestRecentMs;
-  if (meanMs <= SLOW_MEAN_MS && fastestRecentMs < slowWriteMs) return [];
+  if (meanMs <= ALERT_THRESHOLDS.fsyncMeanMs && fastestRecentMs < slowWriteMs) return [];
   const tookMs = Math.round(Math.max(meanMs, fastestRecentMs));
   return [{ code: 'slow-disk', detail: `${tookMs} ms for a write` }];
 }

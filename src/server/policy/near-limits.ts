@@ -1,9 +1,7 @@
 import { PATH_LIMITS, TENANT_LIMITS } from '../../protocol/policy.ts';
 import type { ServerContext } from '../context.ts';
+import { ALERT_THRESHOLDS } from '../service/alert-thresholds.ts';
 import { currentUsage, pathUsage } from './usage.ts';
-
-/** The threshold of the alert QuollTenantNearLimit. */
-const NEAR_SHARE = 0.8;
 
 export interface NearLimit {
   /** A path, or a tenant's name. */
@@ -44,5 +42,5 @@ function* nearTenantLimits(context: ServerContext): Generator<NearLimit> {
 }
 
 function isNear(used = 0, limit = 0): boolean {
-  return limit > 0 && used / limit >= NEAR_SHARE;
+  return limit > 0 && used / limit >= ALERT_THRESHOLDS.tenantShare;
 }

@@ -1,3 +1,6 @@
+import { ALERT_THRESHOLDS } from './alert-thresholds.ts';
+import type { Row } from './reasons/row.ts';
+
 /** The limits that several clients share. */
 export type LimitName =
   | 'tree'
@@ -22,19 +25,6 @@ export type LimitName =
 /** Each limit has a reason for its approach and one for its effect. */
 export type LimitReasonCode = `${LimitName}-nearly-full` | `${LimitName}-full`;
 
-type Severity = 'warning' | 'note';
-
-/** A row of `REASONS`. */
-interface LimitReason {
-  readonly message: string;
-  readonly advice: string;
-  readonly severity: Severity;
-  readonly clients: 'served';
-  readonly acceptsWrites: boolean;
-  readonly countsForQuorum: true;
-  readonly isLogged: boolean;
-}
-
 export interface LimitRow {
   /** Completes "near the limit of". */
   readonly subject: string;
@@ -44,12 +34,16 @@ export interface LimitRow {
   /** The share of the limit from which it is nearly full. */
   readonly nearShare: number;
   /** A note if clients normally come close, or only wait at the limit. */
-  readonly near: Severity;
-  readonly full: Severity;
+  readonly near: Row['severity'];
+  readonly full: Row['severity'];
 }
 
 /** Fills up and stays full until someone acts. */
-const LASTING = { nearShare: 0.85, near: 'warning', full: 'warning' } as const;
+const LASTING = {
+  nearShare: ALERT_THRESHOLDS.treeShare,
+  near: 'warning',
+  full: 'warning',
+} as const;
 /** One client alone is refused at three quarters (`admitsMore`). */
 const DIVIDED = { ...LASTING, nearShare: 0.65 } as const;
 const BURSTS = { ...LASTING, near: 'note' } as const;
@@ -177,7 +171,7 @@ export const LIMITS: Readonly<Record<LimitName, LimitRow>> = {
 };
 
 /** A limit can hit all servers at once, so none of these takes a server out of service. */
-export function limitReasons(): Record<LimitReasonCode, LimitReason> {
+export function limitReasons(): Record<LimitReasonCode, Row> {
   const rows = Object.entries(LIMITS).flatMap(([name, { subject, effect, advice, near, full }]) => {
     const row = { advice, clients: 'served', acceptsWrites: true, countsForQuorum: true } as const;
     // Passing load would fill the log.

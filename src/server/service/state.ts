@@ -1,12 +1,11 @@
 import { SEQUENCE_MAX, SEQUENCE_WARNING } from '../../base/sequence-limit.ts';
+import { ALERT_THRESHOLDS } from './alert-thresholds.ts';
 import { CLIENT_HANDLING, type ClientHandling } from './reasons/row.ts';
 import { REASONS, type ReasonCode } from './reasons.ts';
 
 const MIB = 2 ** 20;
 const FREE_SHARE_MIN = 0.1;
 const FREE_BYTES_MIN = 2 ** 30;
-/** The alert QuollDiskSpaceLow asks for this much beyond the space for two snapshots. */
-const SNAPSHOT_MARGIN_BYTES = 256 * MIB;
 
 /** Where the process is in its lifecycle. `running` does not imply that there is a leader. */
 export type ServerPhase =
@@ -220,7 +219,7 @@ function spaceConditions({ volume, usedBytes, treeBytes, isDiskFull }: ServiceFa
   const detail = `${Math.floor(freeBytes / MIB)} MiB free`;
   if (freeBytes < Math.min(FREE_SHARE_MIN * totalBytes, FREE_BYTES_MIN + usedBytes))
     return [{ code: 'low-disk', detail }];
-  const isTight = freeBytes < 2 * treeBytes + SNAPSHOT_MARGIN_BYTES;
+  const isTight = freeBytes < 2 * treeBytes + ALERT_THRESHOLDS.snapshotMarginMiB * MIB;
   return isTight ? [{ code: 'low-snapshot-space', detail }] : [];
 }
 
@@ -282,5 +281,5 @@ export function isDiskBlocked(service: ServiceState): boolean {
 
 /** Writes fail because of a full disk, either this server's or other voters'. */
 export function lacksDiskSpace(service: ServiceState): boolean {
-  return hasReason(service, 'disk-full') || hasReason(service, 'quorum-disks-full');
+  return service.reasons.some(({ finding }) => finding === 'writes-refused');
 }
