@@ -1,4 +1,5 @@
 import { type QuorumSpec, Quorums } from '../paxos/quorum.ts';
+import { codesWhere } from '../server/service/reasons.ts';
 import { hasReason, reasonText, type ServiceState } from '../server/service/state.ts';
 import { excessiveLag } from './lag-limits.ts';
 import type { FollowerStatus } from './status.ts';
@@ -10,7 +11,7 @@ import {
   type VoteLinks,
 } from './vote-links.ts';
 
-const FULL_DISK = ['disk-full', 'reserve-in-use', 'awaiting-disk-space'] as const;
+const FULL_DISK = codesWhere((row) => row.ownDisk === 'full');
 
 /** What a voter says about itself. */
 export interface VoterReport extends VoteLinks {
@@ -151,7 +152,7 @@ function whyNotReady(id: number, reports: readonly VoterReport[]): string | null
   if (report === undefined) return 'does not answer';
   const { service } = report;
   if (!service.countsForQuorum) {
-    if (FULL_DISK.some((code) => hasReason(service, code))) return 'has a full disk';
+    if (service.reasons.some(({ code }) => FULL_DISK.includes(code))) return 'has a full disk';
     if (hasReason(service, 'data-directory-unwritable'))
       return 'cannot write to its data directory';
     return hasReason(service, 'disk-stalled') ? 'has a stalled disk' : 'is not serving';

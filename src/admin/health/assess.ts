@@ -1,3 +1,4 @@
+import { codesWhere } from '../../server/service/reasons.ts';
 import { excessiveLag } from '../lag-limits.ts';
 import { judgeStop, STANDALONE, type StopVerdict, type VoterReport } from '../safe-to-stop.ts';
 import { brokenLinks, brokenLinksText } from '../vote-links.ts';
@@ -26,22 +27,10 @@ export interface Judgement extends Assessment {
 
 /** Reasons and findings that usually follow from another one. */
 const SYMPTOMS: readonly string[] = [
-  'no-leader',
-  'no-quorum',
-  'no-election',
+  ...codesWhere((row) => row.isSymptom),
   'not-connected',
-  'read-only',
-  'bootstrapping',
-  'bootstrap-blocked',
-  'catching-up',
-  'leader-unreachable',
-  'cannot-apply',
-  'writes-delayed',
-  'quorum-disks-full',
-  'archive-behind',
   'lagging',
   'votes-not-exchanged',
-  'voter-unreachable',
   'not-checked',
 ];
 

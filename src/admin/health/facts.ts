@@ -1,5 +1,6 @@
 import type { Peer } from '../../io/network.ts';
 import type { QuorumSpec } from '../../paxos/quorum.ts';
+import { codesWhere } from '../../server/service/reasons.ts';
 import type { Reason, ServiceState } from '../../server/service/state.ts';
 import type { HealthReport } from '../four-letter/health.ts';
 import type { FollowerStatus } from '../status.ts';
@@ -72,18 +73,4 @@ export function hasAny({ service }: PolledMember, codes: readonly string[]): boo
 }
 
 /** The reasons with which a server names running peers that do not share its credentials. */
-export const REJECTED: readonly string[] = [
-  'cluster-key-mismatch',
-  'peer-certificate-rejected',
-  'peer-login-rejected',
-  'peer-handshake-unanswered',
-];
-
-/** The reasons for which a server's own disk takes no writes. */
-export const BLOCKED_DISK: readonly string[] = [
-  'disk-stalled',
-  'disk-full',
-  'disk-exhausted',
-  'reserve-in-use',
-  'awaiting-disk-space',
-];
+export const REJECTED: readonly string[] = codesWhere((row) => row.rejected);

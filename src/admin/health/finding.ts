@@ -35,8 +35,8 @@ export function reasonFinding(name: string | null, reason: Reason): HealthFindin
 }
 
 function severityOf({ code, severity }: Reason): HealthFinding['severity'] {
-  // The leader reports it, and it stops the writes of the whole ensemble.
-  if (code === 'digest-mismatch') return 'error';
   // An ensemble can run near a limit for months, and restart scripts wait for exit code 0.
-  return code.endsWith('-nearly-full') ? 'note' : severity;
+  if (code.endsWith('-nearly-full')) return 'note';
+  // The code of a later version has no row.
+  return REASONS[code]?.findingSeverity ?? severity;
 }

@@ -1,4 +1,5 @@
 import { addressText } from '../../base/format.ts';
+import { codesWhere } from '../../server/service/reasons.ts';
 import type { Reason } from '../../server/service/state.ts';
 import { excessiveLag } from '../lag-limits.ts';
 import { hasAny, isActive, type PolledMember, REJECTED } from './facts.ts';
@@ -11,14 +12,7 @@ export interface MemberFinding extends HealthFinding {
   readonly isForeign?: true;
 }
 
-/** A server whose credentials are rejected has one of these reasons as a result. */
-const ISOLATED: readonly string[] = [
-  'no-leader',
-  'no-quorum',
-  'bootstrapping',
-  'bootstrap-blocked',
-  'awaiting-empty-voters',
-];
+const ISOLATED = codesWhere((row) => row.followsRejection);
 
 export function* memberFindings(
   member: PolledMember,

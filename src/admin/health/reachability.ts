@@ -1,5 +1,5 @@
 import { Quorums } from '../../paxos/quorum.ts';
-import { REASONS } from '../../server/service/reasons.ts';
+import { codesWhere } from '../../server/service/reasons.ts';
 import type { FollowerStatus } from '../status.ts';
 import { type EnsemblePoll, hasAny, isActive, type PolledMember, REJECTED } from './facts.ts';
 import { rejectionsByVoters } from './rejections.ts';
@@ -17,8 +17,8 @@ export type Reachability =
   /** It has not answered, and nothing else is known. */
   | 'silent';
 
-/** A server with one of these reasons does not serve, although it may hear a leader. */
-const FOLLOWING: readonly string[] = ['catching-up', 'leader-unreachable', 'cannot-apply'];
+const FOLLOWING = codesWhere((row) => row.hearsLeader);
+const NOT_FOLLOWING = codesWhere((row) => row.hearsLeader === false || row.isLeaderless);
 
 /** Combines what each server says about itself with what its peers say about it. */
 export class MemberReachability {
@@ -102,9 +102,6 @@ export function memberIdsOf(members: readonly Pick<PolledMember, 'id'>[]): Set<n
 }
 
 function hearsLeader(member: PolledMember): boolean {
-  if (member.mode === 'standalone' || hasAny(member, ['writes-delayed', 'no-leader', 'read-only']))
-    return false;
-  // The code of a later version has no row.
-  if (member.service?.reasons.some(({ code }) => REASONS[code]?.isLeaderless)) return false;
+  if (member.mode === 'standalone' || hasAny(member, NOT_FOLLOWING)) return false;
   return isActive(member) || hasAny(member, FOLLOWING);
 }

@@ -1,4 +1,5 @@
 import { Quorums } from '../../paxos/quorum.ts';
+import { codesWhere } from '../../server/service/reasons.ts';
 import { COMPARE_COPIES, MOVE_AWAY } from '../../storage/advice.ts';
 import { type EnsemblePoll, hasAny, isActive, type PolledMember } from './facts.ts';
 import { rejectionsOfQuorum } from './rejections.ts';
@@ -6,23 +7,9 @@ import { rejectionsOfQuorum } from './rejections.ts';
 const COMMANDS =
   'run "quoll recover" on a running survivor, or "quoll recover DIR --into NEW" on a stopped one';
 
-/** The server's data cannot count for a quorum until a leader has restored it. */
-const LOST: readonly string[] = ['corrupt-log', 'rolled-back', 'awaiting-admission'];
-/** These explain a missing leader without any loss, or show that the voters are running. */
-const PASSING: readonly string[] = [
-  'slow-link',
-  'disk-full',
-  'disk-exhausted',
-  'awaiting-disk-space',
-  'no-election',
-];
-const ADVISED: readonly string[] = [
-  ...LOST,
-  'no-quorum',
-  'no-election',
-  'rolled-back-with-conflict',
-  'set-aside-without-leader',
-];
+const LOST = codesWhere((row) => row.isDataLost);
+const PASSING = codesWhere((row) => row.rulesOutLoss);
+const ADVISED = codesWhere((row) => row.mayNeedRecovery || row.isDataLost);
 
 /**
  * The way out of a rollback that was noticed only after an election, or null. It names the copy to

@@ -30,6 +30,11 @@ export const REASONS: Readonly<Record<ReasonCode, Row>> = {
   ...limitReasons(),
 };
 
+/** The codes whose rows match. They are strings, because a later version may report others. */
+export function codesWhere(matches: (row: Row) => unknown): readonly string[] {
+  return Object.entries(REASONS).flatMap(([code, row]) => (matches(row) ? code : []));
+}
+
 /** The reason changes nothing that a server does, so `ConditionSampler` may compute it. */
 export function onlyInforms(code: ReasonCode): boolean {
   const { clients, acceptsWrites, countsForQuorum, delaysSessions } = REASONS[code];

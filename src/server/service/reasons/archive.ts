@@ -5,6 +5,7 @@ export const ARCHIVE = {
   'archive-behind': {
     ...WARNING,
     isLogged: true,
+    isSymptom: true,
     message: 'the continuous backup is behind',
     advice:
       'Search its log for "archive request failed". Until it catches up, recent writes may have no backup.',

@@ -8,6 +8,8 @@ export const CLIENTS = {
   'digest-mismatch': {
     ...WARNING,
     acceptsWrites: false,
+    // The leader reports it, and it stops the writes of the whole ensemble.
+    findingSeverity: 'error',
     message: 'servers have different data, and no majority shows which is right',
     advice:
       'Start the missing servers with their data. A majority then decides, and the server that has diverged exits.',

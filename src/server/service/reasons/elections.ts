@@ -22,11 +22,13 @@ export const ELECTIONS = {
   } satisfies Row as Row,
   'rolled-back': {
     ...LEADERLESS,
+    isDataLost: true,
     message: 'no leader to repair this server, whose data directory was rolled back',
     advice: `Start all voters, and check the network between them. A voter that has just set its data aside may have the only copy of acknowledged writes: see "quoll explain set-aside-without-leader". ${RUN_STATUS}`,
   } satisfies Row as Row,
   'rolled-back-with-conflict': {
     ...LEADERLESS,
+    mayNeedRecovery: true,
     message:
       'no leader: this server was rolled back, and has since decided entries that conflict with the log of a voter',
     advice: `Keep all data directories. Start all voters. ${RUN_STATUS}`,
@@ -34,6 +36,7 @@ export const ELECTIONS = {
   'set-aside-without-leader': {
     ...LEADERLESS,
     isLogged: true,
+    mayNeedRecovery: true,
     message: 'it has set its data aside for a leader with a conflicting log, which no longer leads',
     advice: `Keep all data directories. Start all voters. ${RUN_STATUS}`,
   } satisfies Row as Row,
@@ -44,16 +47,23 @@ export const ELECTIONS = {
   } satisfies Row as Row,
   'no-quorum': {
     ...LEADERLESS,
+    isSymptom: true,
+    followsRejection: true,
+    mayNeedRecovery: true,
     message: 'no quorum of the current voters',
     advice: `Start the missing voters with their data, and check the network. Edited server lines and empty servers cannot take effect until then. ${RUN_STATUS}`,
   } satisfies Row as Row,
   'corrupt-log': {
     ...LEADERLESS,
+    isDataLost: true,
     message: 'no leader to repair the corrupt log of this server',
     advice: `Start all voters, and check the network between them. ${RUN_STATUS}`,
   } satisfies Row as Row,
   'no-election': {
     ...LEADERLESS,
+    isSymptom: true,
+    rulesOutLoss: true,
+    mayNeedRecovery: true,
     message: 'no leader, although a quorum of the voters is reachable',
     advice:
       'Check the network between the voters. Run "quoll status" to see which of them have a slow link, too little CPU time, a slow or full disk, or a corrupt log, or cannot connect back.',
@@ -72,11 +82,13 @@ export const ELECTIONS = {
   } satisfies Row as Row,
   'awaiting-admission': {
     ...LEADERLESS,
+    isDataLost: true,
     message: 'its data directory is empty, and no leader has admitted it yet',
     advice: `Check myid and the network, and start the other voters. If its address is new, give all servers the same server lines, with that address. ${RUN_STATUS}`,
   } satisfies Row as Row,
   'awaiting-empty-voters': {
     ...LEADERLESS,
+    followsRejection: true,
     message:
       'it has recovered or standalone data, and waits for listed voters to show that they have none',
     advice:
@@ -91,6 +103,8 @@ export const ELECTIONS = {
   } satisfies Row as Row,
   'bootstrap-blocked': {
     ...LEADERLESS,
+    isSymptom: true,
+    followsRejection: true,
     message: 'it has found no ensemble, and cannot create one yet',
     advice:
       'Start all listed servers with the same server lines, and open their quorum ports to each other. Its log has the details.',

@@ -61,6 +61,7 @@ export const MEMBERSHIP = {
   } satisfies Row as Row,
   'voter-unreachable': {
     ...WARNING,
+    isSymptom: true,
     message: 'voters connect to it, but have no vote until they answer at their listed addresses',
     advice:
       'Check their load, the network, DNS and the server lines. Stop any that runs on a copied data directory.',

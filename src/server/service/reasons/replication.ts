@@ -10,6 +10,8 @@ export const REPLICATION = {
   starting: { ...NOT_SERVING, message: 'starting', advice: CHECK_START } satisfies Row as Row,
   bootstrapping: {
     ...NOT_SERVING,
+    isSymptom: true,
+    followsRejection: true,
     message: 'bootstrapping',
     advice: CHECK_PEERS,
   } satisfies Row as Row,
@@ -28,20 +30,33 @@ export const REPLICATION = {
     message: 'stopping',
     advice: 'Start it again after it has exited.',
   } satisfies Row as Row,
-  'no-leader': { ...NOT_SERVING, message: 'no leader', advice: CHECK_PEERS } satisfies Row as Row,
+  'no-leader': {
+    ...NOT_SERVING,
+    isSymptom: true,
+    followsRejection: true,
+    hearsLeader: false,
+    message: 'no leader',
+    advice: CHECK_PEERS,
+  } satisfies Row as Row,
   'catching-up': {
     ...NOT_SERVING,
+    isSymptom: true,
+    hearsLeader: true,
     message: 'catching up with the leader',
     advice: CHECK_PEERS,
   } satisfies Row as Row,
   'read-only': {
     ...NOT_SERVING,
     clients: 'read-only',
+    isSymptom: true,
+    hearsLeader: false,
     message: 'serving only read-only clients until there is a leader',
     advice: CHECK_PEERS,
   } satisfies Row as Row,
   'leader-unreachable': {
     ...DISCONNECTS,
+    isSymptom: true,
+    hearsLeader: true,
     message: 'rejecting clients, because its messages do not reach the leader',
     // After a start, it sends nothing to a peer while it is saving its notes (`StartupWatermarks`).
     advice:
@@ -51,6 +66,8 @@ export const REPLICATION = {
     ...WARNING,
     isLogged: true,
     delaysSessions: true,
+    isSymptom: true,
+    hearsLeader: false,
     message: 'writes and new sessions do not complete, although there is a leader',
     advice: 'Run "quoll status" to find a slow link, a starved CPU, or a slow or full disk.',
   } satisfies Row as Row,
@@ -63,6 +80,7 @@ export const REPLICATION = {
   'slow-link': {
     ...NOTE,
     isLogged: true,
+    rulesOutLoss: true,
     message: 'data from other servers arrives over a slow link',
     advice:
       'Check the bandwidth between the servers. Raise syncLimit if the leader keeps changing.',

@@ -36,6 +36,26 @@ export interface Row {
    * It follows from the replicated state, so every server has it and `quoll status` shows it once.
    */
   readonly isReplicated?: boolean;
+  /** The server's own disk takes no writes. */
+  readonly ownDisk?: 'full' | 'stalled';
+  /** It names running peers that do not share this credential. */
+  readonly rejected?: 'cluster-key' | 'certificate' | 'sasl' | 'unknown';
+
+  // How `admin/health` judges an ensemble in which a server has this reason.
+  /** Replaces `severity` in the finding. */
+  readonly findingSeverity?: 'error';
+  /** It usually follows from another reason, and is listed after the causes. */
+  readonly isSymptom?: boolean;
+  /** A server whose credentials are rejected has it as a result. */
+  readonly followsRejection?: boolean;
+  /** Whether it has a working leader, whatever its mode. `isLeaderless` implies false. */
+  readonly hearsLeader?: boolean;
+  /** The server's data cannot count for a quorum until a leader has restored it. */
+  readonly isDataLost?: boolean;
+  /** It explains a missing leader without any loss, or shows that the voters are running. */
+  readonly rulesOutLoss?: boolean;
+  /** Its advice may end with `quoll recover`. `isDataLost` implies it. */
+  readonly mayNeedRecovery?: boolean;
 }
 
 type Effects = Omit<Row, 'message' | 'advice'>;

@@ -2,9 +2,11 @@ import { NOTE, type Row, WARNING } from './row.ts';
 
 /** Certificates, keys and passwords. */
 export const SECURITY = {
+  // If servers report several of these four, `quoll status` gives the advice of the first.
   'cluster-key-mismatch': {
     ...WARNING,
     isLogged: true,
+    rejected: 'cluster-key',
     message: 'its cluster key differs from that of other running servers',
     advice:
       'Give all servers the gossip.keyFile of those that have a leader. A server reloads that file by itself, but needs a restart if you add the setting.',
@@ -12,6 +14,7 @@ export const SECURITY = {
   'peer-certificate-rejected': {
     ...WARNING,
     isLogged: true,
+    rejected: 'certificate',
     message: 'a certificate is rejected between it and other running servers',
     advice:
       'Search the logs of both sides for "TLS handshake failed" and "rejected", which give the reason. Correct the key store or trust store of quorum TLS, which a server reloads by itself.',
@@ -19,6 +22,7 @@ export const SECURITY = {
   'peer-login-rejected': {
     ...WARNING,
     isLogged: true,
+    rejected: 'sasl',
     message: 'SASL authentication fails between it and other running servers',
     advice:
       'Search the logs of both sides for "quorum authentication failed". Correct the credentials in the JAAS file. A server reloads users and passwords by itself; other changes to that file need a restart.',
@@ -26,6 +30,7 @@ export const SECURITY = {
   'peer-handshake-unanswered': {
     ...WARNING,
     isLogged: true,
+    rejected: 'unknown',
     message: 'other servers are running, but complete no handshake with it',
     advice:
       'Give all servers the gossip.keyFile, sslQuorum and quorum.auth settings of those that have a leader, and restart the changed ones. If the settings agree, check for a slow network, DNS server or KDC, or a starved CPU.',
