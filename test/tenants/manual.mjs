@@ -1,22 +1,19 @@
-// Runs the example of docs/operating/tenants.md against dist/, on free ports. Each line that the
-// page shows after a command must start a line of its output.
+// Runs the manual's examples of a tenant policy and of an ACL against dist/, on free ports. Each
+// line that a page shows after a command must start a line of its output.
 import { equal, ok } from 'node:assert/strict';
 import { spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
-import { readFileSync, writeFileSync } from 'node:fs';
+import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { projectRoot, scratchDirectory } from '../lib/builds.mjs';
+import { blocksOf } from '../lib/manual.mjs';
 import { freePort } from '../lib/servers.mjs';
 import { removeOnSuccess, test } from '../lib/testing.mjs';
 import { eventually } from '../lib/waiting.mjs';
 
 const QUOLL = join(projectRoot, 'dist/quoll.cjs');
-const page = readFileSync(join(projectRoot, 'docs/operating/tenants.md'), 'utf8');
-
-function blocksOf(language) {
-  const pattern = new RegExp(`^\`\`\`${language}\\n([\\s\\S]*?)^\`\`\`$`, 'gm');
-  return [...page.matchAll(pattern)].map(([, text]) => text);
-}
+const TENANTS = ['docs/operating/tenants.md', 'Two teams on one ensemble'];
+const ACL = ['docs/operating/security.md', 'Put a password on your znodes'];
 
 async function startEnsemble(t, cwd, port) {
   const child = spawn(process.execPath, [QUOLL, 'ensemble', '--client-port-base', port], { cwd });
@@ -34,15 +31,16 @@ async function startEnsemble(t, cwd, port) {
   await eventually('the ensemble serves', () => output.includes('3 servers serve'), 60_000);
 }
 
-test('the manual leads two teams from nothing to a limit', { timeout: 900_000 }, async (t) => {
+/** Runs a section's commands on a new ensemble, and returns how many there are. */
+async function follow(t, section, files = {}) {
   const cwd = scratchDirectory('tenants-manual');
   removeOnSuccess(cwd);
   const port = await freePort();
-  writeFileSync(join(cwd, 'tenants.yaml'), blocksOf('yaml')[0]);
+  for (const [name, text] of Object.entries(files)) writeFileSync(join(cwd, name), text);
   await startEnsemble(t, cwd, port);
   const env = { ...process.env, FORCE_COLOR: '0' };
-  const steps = blocksOf('console').join('').split(/^\$ /m).slice(1);
-  ok(steps.length > 10, 'the page has too few steps');
+  const transcript = blocksOf(...section, 'console').join('');
+  const steps = transcript.split(/^\$ /m).slice(1);
   for (const step of steps) {
     const [command, ...expected] = step.trimEnd().replace(':2181', `:${port}`).split('\n');
     const [, name, value] = /^(?:export|unset) (\w+)(?:=(.*))?/.exec(command) ?? [];
@@ -50,7 +48,7 @@ test('the manual leads two teams from nothing to a limit', { timeout: 900_000 },
       env[name] = value;
       continue;
     }
-    const line = command.replace('npx quoll', `"${process.execPath}" "${QUOLL}"`);
+    const line = command.replace(/(npx )?quoll(?= )/, `"${process.execPath}" "${QUOLL}"`);
     const { status, stdout, stderr } = spawnSync('sh', ['-c', line], {
       cwd,
       env,
@@ -67,4 +65,14 @@ test('the manual leads two teams from nothing to a limit', { timeout: 900_000 },
     equal(status === 0, !expected.some((text) => text.startsWith('error:')), report);
     if (command.includes(' ls ')) equal(stdout, `${expected.join('\n')}\n`);
   }
+  return steps.length;
+}
+
+test('the manual leads two teams from nothing to a limit', { timeout: 900_000 }, async (t) => {
+  const [policy] = blocksOf(...TENANTS, 'yaml');
+  ok((await follow(t, TENANTS, { 'tenants.yaml': policy })) > 10, 'the page has too few steps');
+});
+
+test('the manual puts a password on a subtree', { timeout: 900_000 }, async (t) => {
+  ok((await follow(t, ACL)) > 5, 'the page has too few steps');
 });
