@@ -22,6 +22,7 @@ import { median, quantile } from './lib/stats.mjs';
 /**
  * The usual cases, each with the release that was best in it on the Node.js LTS. Against the latest
  * release alone, small losses would add up. Replace a commit only with that of a better release.
+ * The first bursts start from 0.9.0; an earlier release may have been better in them.
  */
 const BASELINES = {
   'reads-64x16': 'f88a6c9f',

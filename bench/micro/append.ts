@@ -1,6 +1,6 @@
 /**
  * What an append costs above a bare synchronous write, and how fast data loads. Bundle and run:
- *   npx rolldown bench/micro/append.ts --platform node -o append.mjs && node append.mjs [DIR]
+ *   npx rolldown bench/micro/append.ts --platform node -d .tmp/append && node .tmp/append/append.js [DIR]
  */
 import * as fs from 'node:fs';
 import { silentLogger } from '../../src/io/logger.ts';

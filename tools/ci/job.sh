@@ -28,8 +28,8 @@ smoke() { node "$@" || [ $? = 3 ]; }
 
 # micro NAME ARGUMENT...  bundles and runs a benchmark of one module.
 micro() {
-  rolldown "bench/micro/$1.ts" --platform node -f esm -o ".tmp/bench/micro/$1.mjs"
-  node --expose-gc ".tmp/bench/micro/$1.mjs" "${@:2}"
+  rolldown "bench/micro/$1.ts" --platform node -f esm -d ".tmp/bench/micro/$1"
+  node --expose-gc ".tmp/bench/micro/$1/$1.js" "${@:2}"
 }
 
 lower_priority() {
