@@ -4,7 +4,7 @@
 // - ZooKeeper's opcodes: "Access Control using ACLs" in its Programmer's Guide.
 // - Extensions: protocol-extensions.md and exact-protocol.md in docs/internals, and
 //   docs/client/changes.md.
-// - HTTP: docs/reference/http-api.md, docs/reference/http.md and docs/operating/shell.md#copy-move-and-compare-subtrees.
+// - HTTP: docs/reference/http-api.md, docs/reference/http.md and docs/reference/subtrees.md.
 //
 // A request for which those name no permission needs that of the ZooKeeper operations it combines.
 import { SubscribeFlag } from '../../protocol/changes.ts';
