@@ -112,7 +112,10 @@ export interface Services {
   writable(): boolean;
   /** False once even the disk reserve is exhausted, so new connections get no session. */
   attachable(): boolean;
-  /** Decides which clients get a session. Too costly to call for each request. */
+  /**
+   * Decides which clients get a session, and may omit the reasons that only inform. Too costly to
+   * call for each request.
+   */
   readonly service: () => ServiceState;
   /** Null while the server hears a leader and can send to it. */
   isolation(): Isolation | null;
