@@ -125,9 +125,8 @@ describe('a leader steps down', () => {
   });
 
   it('if only bytes have arrived for `syncLimit` after a heartbeat', () => {
-    const solo = leading(PATIENT);
     let stuck = 0;
-    solo.paxos.onStuck = () => stuck++;
+    const solo = leading({ ...PATIENT, onStuck: () => stuck++ });
     expect([ticksInOffice(solo, () => solo.bytes(2)), stuck]).toEqual([6 + 100, 1]);
   });
 

@@ -48,6 +48,11 @@ export interface PaxosOptions extends EntryChecksums {
   /** The log, applied or not, does not reach the stop-sign of the configuration in force. */
   readonly lacksStopSign: boolean;
   /**
+   * Called when this replica has stopped leading because its links are too slow. The caller should
+   * close them, or the queued messages would keep the followers from electing another leader.
+   */
+  readonly onStuck: () => void;
+  /**
    * A non-member that sends no messages. It only learns entries; `Paxos.setLeader` sets its leader.
    */
   readonly isOutside?: boolean;

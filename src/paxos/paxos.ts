@@ -33,13 +33,10 @@ export class Paxos {
   private unanswered: { readonly from: number; readonly message: Message } | null = null;
   /** Orders the voters as successors: the highest is preferred, and the default is 0. */
   readonly ranks: Map<number, number> = new Map();
-  /**
-   * Called when this replica has stopped leading because its links are too slow. The caller should
-   * close them, or the queued messages would keep the followers from electing another leader.
-   */
-  onStuck: () => void = () => {};
+  private readonly onStuck: () => void;
 
   constructor(options: PaxosOptions) {
+    this.onStuck = options.onStuck;
     this.core = new PaxosState(options);
     this.core.onConfiguration = () => this.configurationChanged();
     this.acceptor = new Acceptor(this.core);

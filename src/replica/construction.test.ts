@@ -6,8 +6,7 @@ import { testChain } from '../paxos/testing/chain.ts';
 import { singleNodeOptions } from '../paxos/testing/single-node.ts';
 import { State } from '../state/state.ts';
 import { TestStore } from './group.test-helper.ts';
-import { NO_PEERS } from './peer-port.ts';
-import { Replica } from './replica.ts';
+import { testReplica } from './replica.test-helper.ts';
 import { SessionIdGenerator } from './sessions/session-ids.ts';
 
 // As after a crash that lost the decided slot, but not the configuration that proves it.
@@ -19,18 +18,14 @@ it('a replica applies the entries that Paxos has already decided only after its 
   const hash = testChain(options.applied.hash, 1, 1, entry.kind, 1, entry.body);
   expect(paxos.learn(options.applied, [entry], hash)).toBe(true);
   const applied: number[] = [];
-  new Replica({
+  testReplica({
     serverId: 2,
     paxos,
     clock,
-    peers: NO_PEERS,
-    firstNumber: 0,
     tickTimeMs: 1_000,
-    flags: 0,
     state: new State({ seed: [1, 2] }),
     store: new TestStore(clock),
     sessionIds: new SessionIdGenerator(2, clock.wallMs()),
-    identityOf: () => undefined,
     onFatal: (error) => expect.unreachable(error.message),
     onApplied: ({ slot }) => applied.push(slot),
   });

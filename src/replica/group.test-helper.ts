@@ -11,7 +11,8 @@ import type { ApplyOutcome } from '../state/outcome.ts';
 import { State } from '../state/state.ts';
 import { encodeWrite } from '../state/testing/commands.ts';
 import type { PeerPort } from './peer-port.ts';
-import { Replica } from './replica.ts';
+import { testReplica } from './replica.test-helper.ts';
+import type { Replica } from './replica.ts';
 import type { AttachedClient, SessionAttachment } from './sessions/attachment.ts';
 import { SessionIdGenerator } from './sessions/session-ids.ts';
 import { WatcherState } from './watches/watcher.ts';
@@ -227,7 +228,7 @@ export class TestGroup {
     const configuration = { ...lone.state.configuration, quorums };
     const state = new State({ seed: [1, 2] });
     const store = new TestStore(clock);
-    const replica = new Replica({
+    const replica = testReplica({
       reconfigSyncMs: 1_500,
       serverId: id,
       state,
@@ -247,14 +248,11 @@ export class TestGroup {
       sessionIds: new SessionIdGenerator(id, clock.wallMs()),
       firstNumber: id * 2 ** 32,
       tickTimeMs: 1_000,
-      flags: 0,
-      identityOf: () => undefined,
       onFatal: (error) => {
         this.fatal.push([id, error]);
         this.cutOff(id);
       },
       onDispute: (slot) => this.disputes.push([id, slot]),
-      onApplied: () => {},
     });
     const every = (periodMs: number, task: (stalledMs: number) => void): void => {
       let missedMs = 0;

@@ -1,3 +1,4 @@
+import type { WatchTuning } from './watches/watch-manager.ts';
 import type { Clock } from '../io/clock.ts';
 import type { Entry } from '../paxos/entry.ts';
 import type { Paxos } from '../paxos/paxos.ts';
@@ -14,14 +15,14 @@ import type { EventLoopTurn } from './turn.ts';
 export interface ReplicaOptions {
   readonly serverId: number;
   /** True for a dynamic observer. */
-  readonly isDynamic?: boolean;
+  readonly isDynamic: boolean;
   readonly state: State;
   /** This replica keeps the feature level from rising above this. Absent: what `state` supports. */
   readonly levelMax?: number;
   readonly paxos: Paxos;
   readonly store: DurableStore;
-  /** False while the disk is full. Absent: it never is. */
-  readonly hasDiskSpace?: () => boolean;
+  /** False while the disk is full. */
+  readonly hasDiskSpace: () => boolean;
   readonly peers: PeerPort;
   readonly clock: Clock;
   /** Shared with the peer connections, so that a turn's output is sent at its end. */
@@ -36,13 +37,11 @@ export interface ReplicaOptions {
   readonly messageNumberBase?: number | undefined;
   readonly tickTimeMs: number;
   /** The interval of `reportTouches`. */
-  readonly heartbeatMs?: number;
-  /** How long a new leader lets a reconfig wait for followers. Absent: not at all. */
-  readonly reconfigSyncMs?: number;
-  /**
-   * ZooKeeper's `syncLimit`, for `ConfirmationLagLimit` and `WritePathMonitor`. Absent: no limit.
-   */
-  readonly syncLimitMs?: number;
+  readonly heartbeatMs: number;
+  /** How long a new leader lets a reconfig wait for followers. */
+  readonly reconfigSyncMs: number;
+  /** ZooKeeper's `syncLimit`, for `ConfirmationLagLimit` and `WritePathMonitor`. */
+  readonly syncLimitMs: number;
   /** CommandFlag bits of this server's configuration, stamped into every command it leads. */
   readonly flags: number;
   /** When an append counts as slow, and what happens then. Absent: none does. */
@@ -50,19 +49,21 @@ export interface ReplicaOptions {
   /** Looks up the identity of a non-member that follows this replica. */
   readonly identityOf: IdentityOf;
   /** See `LeaderDuties`. */
-  readonly conversionCommand?: Uint8Array | null;
+  readonly conversionCommand: Uint8Array | null;
   /** The log can no longer be trusted: the process has to stop and recover from disk. */
   readonly onFatal: (error: Error) => void;
   /** State digests differ from this slot on, with no majority; null when that is resolved. */
-  readonly onDispute?: (slot: number | null) => void;
+  readonly onDispute: (slot: number | null) => void;
   /** Entries from this peer did not match their hash. */
-  readonly onCorruptEntries?: (peer: number) => void;
+  readonly onCorruptEntries: (peer: number) => void;
   /** The size from which a batch is hashed by its GMAC tag. The simulator lowers it. */
   readonly taggedBytesMin?: number | undefined;
-  readonly onSoftQuota?: (exceeded: ExceededQuota) => void;
+  /** Absent: the defaults. The simulator lowers them. */
+  readonly watchTuning?: WatchTuning | undefined;
+  readonly onSoftQuota: (exceeded: ExceededQuota) => void;
   readonly audit?: OutcomeAudit | undefined;
   /** Entries are decided, and about to be applied; their bytes may change then. */
-  readonly onDecided?: (entries: readonly Entry[]) => void;
+  readonly onDecided: (entries: readonly Entry[]) => void;
   /** Called between two slots, never in the middle of one: the place to begin a snapshot. */
   readonly onApplied: (entry: Entry) => void;
 }

@@ -47,14 +47,18 @@ export class ReplicaStats {
   readonly batchBytes: Summary = new Summary();
 
   private lookingSinceMs: number | null = null;
+  /** Null on a standalone server, whose only leader is not worth reporting. */
+  private onLeader: ((leaderId: number | null) => void) | null = null;
 
-  /** Called at each leader change, with null if there is no leader. */
-  onLeader: (leaderId: number | null) => void = () => {};
+  /** Reports each later leader change, with null if there is no leader. */
+  watchLeader(onLeader: (leaderId: number | null) => void): void {
+    this.onLeader = onLeader;
+  }
 
   /** Records a leader change. */
   noteLeader(leaderId: number | null, nowMs: number, isLeader = false): void {
     const isThere = leaderId !== null;
-    this.onLeader(leaderId);
+    this.onLeader?.(leaderId);
     if (!isThere && this.lookingSinceMs === null) {
       this.elections++;
       this.lookingSinceMs = nowMs;

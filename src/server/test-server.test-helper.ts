@@ -7,8 +7,8 @@ import type { Isolation } from '../liveness/leaderless.ts';
 import type { Entry } from '../paxos/entry.ts';
 import { Paxos } from '../paxos/paxos.ts';
 import { singleNodeOptions } from '../paxos/testing/single-node.ts';
-import { NO_PEERS } from '../replica/peer-port.ts';
-import { Replica, type ReplicaOptions } from '../replica/replica.ts';
+import { testReplica } from '../replica/replica.test-helper.ts';
+import type { Replica, ReplicaOptions } from '../replica/replica.ts';
 import { SessionIdGenerator } from '../replica/sessions/session-ids.ts';
 import { CommandFlag } from '../state/command.ts';
 import { State } from '../state/state.ts';
@@ -87,14 +87,11 @@ export class TestServer {
         .update(`${slot}`)
         .update(rest[3] as Uint8Array)
         .digest();
-    this.replica = new Replica({
+    this.replica = testReplica({
       state: this.state,
       serverId: 1,
       paxos: new Paxos(singleNodeOptions(chain)),
       store: this.log,
-      peers: NO_PEERS,
-      firstNumber: 0,
-      identityOf: () => undefined,
       clock: this.clock,
       sessionIds: new SessionIdGenerator(1, this.clock.wallMs()),
       tickTimeMs: 1_000,
@@ -102,7 +99,6 @@ export class TestServer {
       ...(slowAppends === undefined ? {} : { slowAppends }),
       audit: extra.audit,
       onFatal: (error) => this.fatal.push(error),
-      onApplied: () => {},
     });
     this.context = {
       ...createServerContext(this.replica, new NodeSecrets(), limits, {

@@ -8,8 +8,7 @@ import type { ChainHash } from '../../src/paxos/entry.ts';
 import { Paxos } from '../../src/paxos/paxos.ts';
 import { singleNodeOptions } from '../../src/paxos/testing/single-node.ts';
 import { Op } from '../../src/protocol/constants.ts';
-import { NO_PEERS } from '../../src/replica/peer-port.ts';
-import { Replica } from '../../src/replica/replica.ts';
+import { testReplica } from '../../src/replica/replica.test-helper.ts';
 import { SessionIdGenerator } from '../../src/replica/sessions/session-ids.ts';
 import { Connection } from '../../src/server/connection.ts';
 import { connectRequest, request } from '../../src/server/server.test-helper.ts';
@@ -63,7 +62,7 @@ export class Workload {
     const chain: ChainHash = (previous, _slot, _round, _kind, _replica, body) =>
       createHash('sha256').update(previous).update(body).digest();
     const state = new State({ seed: [1, 2] });
-    const replica = new Replica({
+    const replica = testReplica({
       state,
       serverId: 1,
       paxos: new Paxos(singleNodeOptions(chain)),
@@ -72,17 +71,12 @@ export class Workload {
         saveState: (_state, done) => clock.afterTurn(() => done(null)),
         adopt: (_adoption, done) => clock.afterTurn(() => done(null)),
       },
-      peers: NO_PEERS,
-      firstNumber: 0,
-      identityOf: () => undefined,
       clock,
       sessionIds: new SessionIdGenerator(1, 1_700_000_000_000),
       tickTimeMs: 2_000,
-      flags: 0,
       onFatal: (error) => {
         throw error;
       },
-      onApplied: () => {},
     });
     const stream: Stream = {
       remoteAddress: '127.0.0.1',

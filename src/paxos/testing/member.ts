@@ -158,6 +158,7 @@ export class PaxosNode {
       isCorrupt: storage.isCorrupt,
       lacksStopSign: this.lacksStopSign(slot),
       isHeld,
+      onStuck: () => {},
     });
     this.step(() => {});
   }

@@ -25,5 +25,6 @@ export function singleNodeOptions(chain: ChainHash): PaxosOptions {
     entries: [],
     isCorrupt: false,
     lacksStopSign: false,
+    onStuck: () => {},
   };
 }

@@ -39,7 +39,7 @@ export interface OutcomeDispatcherOptions {
   readonly onPolicy: () => void;
   readonly onSessionEnded: (outcome: ApplyOutcome) => void;
   /** A soft quota is exceeded; valid during the call. */
-  readonly onSoftQuota?: ((exceeded: ExceededQuota) => void) | undefined;
+  readonly onSoftQuota: (exceeded: ExceededQuota) => void;
   readonly audit?: OutcomeAudit | undefined;
 }
 
@@ -102,7 +102,7 @@ export class OutcomeDispatcher {
   }
 
   private deliverMatched(outcome: ApplyOutcome, appliedMs: number): void {
-    if (outcome.exceeded.what !== '') this.options.onSoftQuota?.(outcome.exceeded);
+    if (outcome.exceeded.what !== '') this.options.onSoftQuota(outcome.exceeded);
     this.options.audit?.applied(outcome);
     if (outcome.opcode === Op.setPolicy) this.options.onPolicy();
     if (outcome.closedSession) {

@@ -33,6 +33,8 @@ export interface WatchManagerOptions {
   readonly turn: { readonly number: number };
   /** The secret key of the table's hash function. */
   readonly hashKey: readonly [number, number];
+  /** Absent: the defaults. */
+  readonly tuning?: WatchTuning | undefined;
 }
 
 /**
@@ -44,9 +46,9 @@ export class WatchManager {
   readonly table: WatchTable;
   /** Notifications per event, by event type. Events without watchers are not recorded. */
   readonly told: readonly Summary[] = Array.from({ length: EVENT_TYPES }, () => new Summary());
-  directPerTurn: number = DIRECT_PER_TURN;
-  matchesPerTurn: number = MATCHES_PER_TURN;
-  fewWatchers: number = FEW_WATCHERS;
+  directPerTurn: number;
+  matchesPerTurn: number;
+  fewWatchers: number;
   /** True from when `match` returns false until `resume` returns true. */
   private isPaused = false;
   private backlogBytesMax = Number.POSITIVE_INFINITY;
@@ -80,6 +82,9 @@ export class WatchManager {
 
   constructor(options: WatchManagerOptions) {
     this.options = options;
+    this.directPerTurn = options.tuning?.directPerTurn ?? DIRECT_PER_TURN;
+    this.matchesPerTurn = options.tuning?.matchesPerTurn ?? MATCHES_PER_TURN;
+    this.fewWatchers = options.tuning?.fewWatchers ?? FEW_WATCHERS;
     this.table = new WatchTable(options.hashKey);
     this.backlog = new WatchEventBacklog(options.clock, this.told);
   }

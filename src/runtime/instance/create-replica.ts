@@ -62,8 +62,9 @@ export function createReplica(
     isDynamic: role.isDynamic,
     state,
     levelMax,
-    paxos: createPaxos(inputs, sizes, member !== null),
+    paxos: createPaxos(inputs, sizes, member),
     taggedBytesMin: sizes.taggedBytesMin,
+    watchTuning: io.watchTuning,
     store,
     hasDiskSpace: () => storage.log.hasDiskSpace,
     peers: peering?.peers ?? NO_PEERS,
@@ -106,12 +107,15 @@ export function createReplica(
       events.onApplied(entry);
     },
   });
-  Object.assign(replica.watches, io.watchTuning);
   io.onPaxos?.(replica.paxos);
   return replica;
 }
 
-function createPaxos(inputs: ReplicaInputs, sizes: MessageSizes, isHeld: boolean): Paxos {
+function createPaxos(
+  inputs: ReplicaInputs,
+  sizes: MessageSizes,
+  member: MemberPeering | null,
+): Paxos {
   const { config, io, storage, recovered, role } = inputs;
   const { checksums, secrets } = io;
   const { timeouts } = config;
@@ -134,7 +138,8 @@ function createPaxos(inputs: ReplicaInputs, sizes: MessageSizes, isHeld: boolean
     isCorrupt: storage.isCorrupt || isIncomplete,
     lacksStopSign: isIncomplete,
     isOutside: role.isDynamic,
-    isHeld,
+    isHeld: member !== null,
+    onStuck: () => member?.leaveSlowLinks(timeouts),
     probeBase: io.messageNumberBase,
   });
 }

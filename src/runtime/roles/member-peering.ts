@@ -200,7 +200,6 @@ export class MemberPeering implements Peering {
     this.leadership = this.startLeadership(replica);
     this.admission.start(replica, config);
     this.peers.start(replica);
-    replica.paxos.onStuck = () => this.leaveSlowLinks(config.timeouts);
     this.observers.start(replica);
     this.membersChanged();
     this.admission.tick();
@@ -240,7 +239,8 @@ export class MemberPeering implements Peering {
     this.unsteady.tick(replica.paxos.status, this.peers);
   }
 
-  private leaveSlowLinks({ syncLimitMs }: Timeouts): void {
+  /** See `PaxosOptions.onStuck`. */
+  leaveSlowLinks({ syncLimitMs }: Timeouts): void {
     const message = 'no progress within syncLimit on slow links: giving up the leadership';
     this.options.io.logger.warn({ syncLimitMs }, message);
     this.peers.reset();

@@ -90,7 +90,7 @@ export abstract class ReplicatedRole {
     assert(peering !== null, 'a replicated role has no peering');
     const { clock, logger } = this.io;
     const ensemble = this.config;
-    parts.replica.stats.onLeader = onLeader;
+    parts.replica.stats.watchLeader(onLeader);
     const reachesLeader = (): boolean => peering.reachesLeader;
     return new EnsembleAvailability({
       ...parts,

@@ -1,0 +1,29 @@
+import type { ReplicaOptions } from './options.ts';
+import { NO_PEERS } from './peer-port.ts';
+import { Replica } from './replica.ts';
+
+type Needed = 'serverId' | 'state' | 'paxos' | 'store' | 'clock' | 'sessionIds' | 'tickTimeMs';
+
+/** Unless the options say otherwise, it has no peers, no limits and no listeners. */
+export function testReplica(
+  options: Pick<ReplicaOptions, Needed | 'onFatal'> & Partial<ReplicaOptions>,
+): Replica {
+  return new Replica({
+    isDynamic: false,
+    peers: NO_PEERS,
+    firstNumber: 0,
+    flags: 0,
+    heartbeatMs: 0,
+    reconfigSyncMs: 0,
+    syncLimitMs: Number.POSITIVE_INFINITY,
+    conversionCommand: null,
+    hasDiskSpace: () => true,
+    identityOf: () => undefined,
+    onDispute: () => {},
+    onCorruptEntries: () => {},
+    onSoftQuota: () => {},
+    onDecided: () => {},
+    onApplied: () => {},
+    ...options,
+  });
+}
