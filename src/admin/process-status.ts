@@ -22,6 +22,7 @@ import {
   type ServiceState,
   serviceState,
 } from '../server/service/state.ts';
+import { pathsOf } from '../storage/files.ts';
 import type { Storage } from '../storage/storage.ts';
 import type { EnsembleActivity } from './activity/activity.ts';
 import { ConditionSampler } from './condition-sampler.ts';
@@ -114,6 +115,18 @@ export interface InstanceSource {
   readonly diagnosis?: () => Diagnosis | null;
 }
 
+/** The parts of the process that the status reads. They outlast roles and replica instances. */
+export interface ProcessSource {
+  readonly tls: NonNullable<ServerStatus['tls']>;
+  readonly lineage: NonNullable<ServerStatus['lineage']>;
+  /** This and `actions` need the status, which therefore asks for neither in its constructor. */
+  readonly listener: () => {
+    readonly securePort: number | null;
+    readonly isPlaintextClosed: boolean;
+  };
+  readonly actions: () => OperatorActions;
+}
+
 /** The client port of a replica instance, for callers inside the process. */
 export interface ClientAccess {
   readonly context: ServerContext;
@@ -143,18 +156,14 @@ export class ProcessStatus implements ServerStatus {
   ensemble: EnsembleStatus | null = null;
   gossip: GossipStatus | null = null;
   storage: StorageStatus = unopenedStorage();
-  tls: NonNullable<ServerStatus['tls']> = () => null;
-  securePort: () => number | null = () => null;
-  /** A reconfig can close the plaintext port that the configuration opens. */
-  isPlaintextClosed: () => boolean = () => false;
-  /** Set before any port opens. */
-  actions: OperatorActions | null = null;
-  lineage: NonNullable<ServerStatus['lineage']> = { conflict: null, setAside: [] };
+  readonly tls: ProcessSource['tls'];
+  readonly lineage: ProcessSource['lineage'];
   lateWrites: NonNullable<ServerStatus['lateWrites']> = { isDetected: false };
   archive: NonNullable<ServerStatus['archive']> | null = null;
   /** Null until the first instance accepts clients. */
   clients: ClientAccess | null = null;
   private readonly clock: Clock;
+  private readonly source: ProcessSource;
   private instance: InstanceSource | null = null;
   private readonly config: ServerConfig;
   private readonly process: ProcessProbe;
@@ -173,9 +182,13 @@ export class ProcessStatus implements ServerStatus {
   constructor(
     config: ServerConfig,
     clock: Clock,
+    source: ProcessSource,
     process: ProcessProbe = NO_PROBE,
     logger: Logger = silentLogger,
   ) {
+    this.source = source;
+    this.tls = source.tls;
+    this.lineage = source.lineage;
     this.log = new ServiceStateLogger(logger);
     this.corruptFiles = new CorruptFiles(clock);
     this.sampler = new ConditionSampler(clock);
@@ -185,8 +198,8 @@ export class ProcessStatus implements ServerStatus {
     this.process = process;
     this.whitelist = config.fourLetterWhitelist;
     this.startedMs = clock.monotonicMs();
-    this.dataDir = process.measureDirectory(this.conf.dataDir);
-    this.logDir = process.measureDirectory(this.conf.dataLogDir);
+    this.dataDir = process.measureDirectory(pathsOf(config.dataDir).own);
+    this.logDir = process.measureDirectory(pathsOf(config.dataLogDir).own);
     this.stopSampling = startTask(clock, 'statusSample', () => {
       this.sample();
       this.log.update(this.service());
@@ -199,7 +212,16 @@ export class ProcessStatus implements ServerStatus {
   }
 
   get conf(): ServerConf {
-    return confOf(this.config, this.instance, this.securePort());
+    return confOf(this.config, this.instance, this.source.listener().securePort);
+  }
+
+  get actions(): OperatorActions {
+    return this.source.actions();
+  }
+
+  /** A reconfig can close the plaintext port that the configuration opens. */
+  isPlaintextClosed(): boolean {
+    return this.source.listener().isPlaintextClosed;
   }
 
   /** Ignored once a shutdown has started. */
@@ -318,7 +340,7 @@ export class ProcessStatus implements ServerStatus {
 
   diagnosis(): Diagnosis | null {
     return mostUrgent({
-      conflict: this.lineage?.conflict ?? null,
+      conflict: this.lineage.conflict,
       leaderless: this.instance?.diagnosis?.() ?? null,
       admission: this.instance?.admission?.() ?? null,
     });

@@ -33,6 +33,8 @@ export interface ClientActivityRpcOptions {
   readonly askable: AskableServers | null;
   /** The reason why a caller is no verified member of this ensemble, or null. */
   readonly refuse: (hello: Greeting) => Promise<string | null> | string | null;
+  /** Answers a peer's question. The question and the answer travel as JSON. */
+  readonly answer: (question: unknown, from: QuestionSender) => Promise<unknown>;
 }
 
 /**
@@ -41,8 +43,6 @@ export interface ClientActivityRpcOptions {
  * session, so the cluster id is not enough: a clone has it too.
  */
 export class ClientActivityRpc {
-  /** Answers a peer's question. The question and the answer travel as JSON. */
-  onQuestion: (question: unknown, from: QuestionSender) => Promise<unknown> = async () => null;
   readonly members: () => number[];
   readonly askable: AskableServers | null;
   private readonly options: ClientActivityRpcOptions;
@@ -109,7 +109,7 @@ export class ClientActivityRpc {
           throw new DecodeError(`unexpected frame type ${type}`);
         phase = 'answering';
         const from = { serverId, remoteAddress: frames.stream.remoteAddress };
-        this.onQuestion(takeJson(payload), from).then(reply, () => frames.destroy());
+        this.options.answer(takeJson(payload), from).then(reply, () => frames.destroy());
       },
       onClose: () => {
         phase = 'closed';

@@ -1,8 +1,7 @@
-import type { WatchTuning } from './watches/watch-manager.ts';
 import type { Clock } from '../io/clock.ts';
 import type { Entry } from '../paxos/entry.ts';
 import type { Paxos } from '../paxos/paxos.ts';
-import type { ExceededQuota } from '../state/outcome.ts';
+import type { ApplyOutcome, ExceededQuota } from '../state/outcome.ts';
 import type { State } from '../state/state.ts';
 import type { PeerPort } from './peer-port.ts';
 import type { OutcomeAudit } from './pipeline/outcome-dispatcher.ts';
@@ -11,6 +10,7 @@ import type { IdentityOf } from './reconfiguration.ts';
 import type { SessionIdGenerator } from './sessions/session-ids.ts';
 import type { SlowAppends } from './stats.ts';
 import type { EventLoopTurn } from './turn.ts';
+import type { WatchTuning } from './watches/watch-manager.ts';
 
 export interface ReplicaOptions {
   readonly serverId: number;
@@ -66,4 +66,12 @@ export interface ReplicaOptions {
   readonly onDecided: (entries: readonly Entry[]) => void;
   /** Called between two slots, never in the middle of one: the place to begin a snapshot. */
   readonly onApplied: (entry: Entry) => void;
+}
+
+/** What the client port must learn from the log. */
+export interface ClientPortEvents {
+  /** Called after each write of the tenant policy. */
+  readonly onPolicy: () => void;
+  /** Called at the end of any session, after its connection is told. */
+  readonly onSessionEnded: (outcome: ApplyOutcome) => void;
 }

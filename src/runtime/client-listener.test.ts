@@ -20,7 +20,13 @@ async function listening() {
   const logged: string[] = [];
   const logger = { info: (_: unknown, message: string) => logged.push(message) };
   const io = { clock, network, logger } as unknown as Io;
-  const listener = new ClientListener(config, io, new ProcessStatus(config, clock));
+  const status = new ProcessStatus(config, clock, {
+    tls: () => null,
+    lineage: { conflict: null, setAside: [] },
+    listener: () => listener,
+    actions: () => expect.unreachable('an operator action'),
+  });
+  const listener: ClientListener = new ClientListener(config, io, status, async () => '{}');
   await listener.ensureOpen();
   const send = (...parts: string[]) => {
     const peer = network.dial();

@@ -28,7 +28,7 @@ export class ClientListener {
   readonly fourLetterWord: FourLetterWords;
   /** Set for a standalone server, whose clients have no other server to try. */
   holdsClients = false;
-  answerOperator: OperatorHandler | undefined;
+  readonly answerOperator: OperatorHandler;
   private readonly config: ServerConfig;
   private readonly io: ClientListenerIo;
   private readonly sockets: ListenerSet;
@@ -39,7 +39,13 @@ export class ClientListener {
   private target: AcceptStream | null = null;
   private isAnnounced = false;
 
-  constructor(config: ServerConfig, io: ClientListenerIo, status: ServerStatus) {
+  constructor(
+    config: ServerConfig,
+    io: ClientListenerIo,
+    status: ServerStatus,
+    answerOperator: OperatorHandler,
+  ) {
+    this.answerOperator = answerOperator;
     this.config = config;
     this.io = io;
     this.fourLetterWord = createFourLetterWords(status);

@@ -25,7 +25,15 @@ function options(maxCnxns = 0) {
     localToken: null,
     descriptorsMax: 1_024,
     openBackup: () => Promise.reject(new Error('no storage')),
+    pollPolicy: () => Promise.reject(new Error('no ensemble')),
+    pollUse: () => Promise.reject(new Error('no ensemble')),
+    answerOperator: () => Promise.reject(new Error('no commands')),
     fourLetterWord: () => null,
+    changeBuffer: null,
+    audit: undefined,
+    sasl: undefined,
+    memory: undefined,
+    cachedChildrenMin: undefined,
   };
 }
 

@@ -30,24 +30,26 @@ import type { Availability } from './roles/availability.ts';
 interface ContextOptions {
   config: ServerConfig;
   replica: Replica;
-  changeBuffer?: ChangeBuffer | null;
+  changeBuffer: ChangeBuffer | null;
   secrets: Secrets;
   logger: Logger;
-  audit?: AuditLog | undefined;
-  sasl?: SaslService | undefined;
+  audit: AuditLog | undefined;
+  sasl: SaslService | undefined;
   /** Null if there is no local user. */
   localToken: string | null;
   /** The limit of open files; -1 if it is unknown. */
   descriptorsMax: number;
-  memory?: ProcessMemory | undefined;
-  cachedChildrenMin?: number | undefined;
+  memory: ProcessMemory | undefined;
+  cachedChildrenMin: number | undefined;
   /** False while the disk of the leader or of this server has no space for a write. */
   hasDiskSpace: () => boolean;
   /** True while the log's reserve is used up too. */
   isExhausted: () => boolean;
   openBackup: ServerContext['openBackup'];
+  pollPolicy: ServerContext['pollPolicy'];
+  pollUse: ServerContext['pollUse'];
   fourLetterWord: ServerContext['fourLetterWord'];
-  answerOperator?: ServerContext['answerOperator'];
+  answerOperator: ServerContext['answerOperator'];
   availability: Pick<Availability, 'isolation'>;
   service: ServerContext['service'];
 }
@@ -99,8 +101,8 @@ export function createContext(options: ContextOptions): ServerContext {
       : null,
     onRequest: null,
     readSampler: null,
-    pollPolicy: null,
-    pollUse: null,
+    pollPolicy: options.pollPolicy,
+    pollUse: options.pollUse,
     traffic: new TrafficStats(),
     counters: new ServerCounters(),
     connections: new Set(),

@@ -1,9 +1,10 @@
-import { ProcessStatus } from '../admin/process-status.ts';
+import { type ProcessSource, ProcessStatus } from '../admin/process-status.ts';
 import { errorOf } from '../base/error-of.ts';
 import { KeyFile } from '../cluster/transport/key-file.ts';
 import { hasSecretFiles } from '../config/secret-files.ts';
 import type { ServerConfig } from '../config/server-config.ts';
 import { sleep } from '../io/clock.ts';
+import { withResolvers } from '../io/resolvers.ts';
 import { startTask } from '../io/scheduler.ts';
 import type { Expiring } from '../replica/leader-duties.ts';
 import { SaslService } from '../security/sasl/service.ts';
@@ -49,8 +50,8 @@ export interface RunningServer {
 
 /** Owns the client and HTTP ports, the credentials and the status, and runs one role at a time. */
 export class ServerProcess implements RunningServer {
-  readonly done: Promise<Error | null>;
-  private resolveDone: (error: Error | null) => void = () => {};
+  private readonly ended = withResolvers<Error | null>();
+  readonly done: Promise<Error | null> = this.ended.promise;
   private readonly config: ServerConfig;
   private io: Io;
   private readonly status: ProcessStatus;
@@ -67,27 +68,26 @@ export class ServerProcess implements RunningServer {
   constructor(config: ServerConfig, io: Io) {
     this.config = config;
     this.io = io;
-    this.status = new ProcessStatus(config, io.clock, io.process, io.logger);
-    addSampledConditions(this.status, config, () => this.io);
-    this.listener = new ClientListener(config, io, this.status);
     this.lineage = new LineageCommands(config, io, () => this.status.serving());
-    this.status.lineage = this.lineage;
-    this.status.report(() => this.lineage.conditions);
-    const dispatcher = new OperatorDispatcher(config, io, {
+    const source: ProcessSource = {
+      tls: (service) => io.security?.status(service) ?? null,
+      lineage: this.lineage,
+      listener: () => this.listener,
+      actions: () => dispatcher,
+    };
+    this.status = new ProcessStatus(config, io.clock, source, io.process, io.logger);
+    addSampledConditions(this.status, config, () => this.io);
+    this.listener = new ClientListener(config, io, this.status, (text, caller) =>
+      dispatcher.answer(text, caller),
+    );
+    const dispatcher: OperatorDispatcher = new OperatorDispatcher(config, io, {
       ...this.lineage.table,
       ...new ConnectionShedder(io, this.status).table,
       ...clientCommands(this.status),
       ...transferCommand(() => this.runner?.instance?.member?.leaderTransfer ?? null),
       ...beginArchiveCommand(() => this.runner?.instance?.archiver ?? null),
     });
-    this.status.actions = dispatcher;
-    this.listener.answerOperator = (text, caller) => dispatcher.answer(text, caller);
-    this.status.tls = (service) => io.security?.status(service) ?? null;
-    this.status.securePort = () => this.listener.securePort;
-    this.status.isPlaintextClosed = () => this.listener.isPlaintextClosed;
-    this.done = new Promise((resolve) => {
-      this.resolveDone = resolve;
-    });
+    this.status.report(() => this.lineage.conditions);
   }
 
   get address(): string {
@@ -273,7 +273,7 @@ export class ServerProcess implements RunningServer {
     this.stopReloading?.();
     this.runner?.stopTimers();
     void Promise.all([this.closePorts(), this.io.audit?.stop()]).then(() =>
-      this.resolveDone(error),
+      this.ended.resolve(error),
     );
   }
 }

@@ -7,7 +7,7 @@ import { SlicedWorkQueue } from '../io/slices.ts';
 import { Connection } from './connection.ts';
 import type { ServerContext } from './context.ts';
 import { NO_LEADER } from './expiry/connection-end.ts';
-import { followPolicy } from './policy/revocation.ts';
+import { policyFollower } from './policy/revocation.ts';
 import { checkPort } from './port.checks.ts';
 
 const FULL = 'connection rejected: too many connections; raise maxCnxns or ulimit -n';
@@ -52,6 +52,7 @@ export class ClientPort {
   /** The last address to overtake the others, which one that holds most connections has done. */
   private busiest = '';
   private stopSweep: (() => void) | null = null;
+  private hasStarted = false;
   private accepting = true;
 
   constructor(context: ServerContext) {
@@ -59,13 +60,18 @@ export class ClientPort {
     this.closing = new SlicedWorkQueue(context.replica.slices);
     this.endings = new SlicedWorkQueue(context.replica.slices);
     context.replica.watches.limitBacklog(context.limits.memory.waitingEventBytes);
-    followPolicy(context);
+    context.replica.bindClientPort({
+      onPolicy: policyFollower(context),
+      onSessionEnded: (outcome) => {
+        if (this.hasStarted) context.expiryLog.sessionEnded(outcome);
+      },
+    });
   }
 
   start(): void {
     const { replica, expiryLog } = this.context;
     const { clock } = replica;
-    replica.onSessionEnded = (outcome) => expiryLog.sessionEnded(outcome);
+    this.hasStarted = true;
     expiryLog.tick();
     this.stopSweep = startTask(clock, 'clientTimeouts', (stalledMs) => {
       if (CHECKS) checkPort(this.context, this.closing.size > 0);

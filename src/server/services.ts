@@ -101,13 +101,13 @@ export interface Services {
   /** Null unless both read-only mode and local sessions are enabled. */
   readonly disconnectedReaders: DisconnectedReaders | null;
   /** Set while requests are sampled. It must not move the reader, which is at the body. */
-  onRequest?: ((opcode: number, reader: Reader, caller: object) => void) | null;
+  onRequest: ((opcode: number, reader: Reader, caller: object) => void) | null;
   /** Set with `onRequest`. */
   readSampler: ReadSampler | null;
-  /** What a policy would do to the clients of all servers. Set when the client port opens. */
-  pollPolicy?: ((policy: Policy) => Promise<PolicyPoll>) | null;
-  /** The record of use of all servers. Set with `pollPolicy`. */
-  pollUse?: ((detail: UseDetail) => Promise<EnsembleUse>) | null;
+  /** What a policy would do to the clients of all servers. */
+  pollPolicy(policy: Policy): Promise<PolicyPoll>;
+  /** The record of use of all servers. */
+  pollUse(detail: UseDetail): Promise<EnsembleUse>;
   /** False while writes can't be made durable (disk full): they are refused, reads go on. */
   writable(): boolean;
   /** False once even the disk reserve is exhausted, so new connections get no session. */
@@ -123,8 +123,7 @@ export interface Services {
   memoryFull(): boolean;
   /** A snapshot of everything applied so far, for the client at this address. */
   openBackup(client: string): Promise<BackupFile>;
-  /** Absent: operator requests are rejected like any oversized frame. */
-  readonly answerOperator?: OperatorHandler | undefined;
+  readonly answerOperator: OperatorHandler;
 }
 
 /** `Services`, plus the parts that refer to the connections of a port, which have type `C`. */

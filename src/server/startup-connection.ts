@@ -5,7 +5,7 @@ import { InputBuffer } from './input/input.ts';
 
 export interface StartupConnectionOptions {
   readonly answerWord: WordHandler;
-  readonly answerOperator?: OperatorHandler | undefined;
+  readonly answerOperator: OperatorHandler;
   /** Clients wait for the replica instead of being disconnected. */
   readonly holdsClients: boolean;
   /** The connection has closed, or now belongs to the replica. */
@@ -70,7 +70,7 @@ export class StartupConnection implements StreamHandler {
     input.append(bytes, 0, bytes.length, 0);
     const request = readOperatorRequest(input.view, 0, input.to);
     if (request === undefined) return;
-    if (request !== null && options.answerOperator !== undefined) {
+    if (request !== null) {
       this.isFinished = true;
       const { remoteAddress, credentials } = stream;
       const caller = { remoteAddress, certificateSubject: credentials?.subject };

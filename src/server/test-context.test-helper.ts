@@ -57,6 +57,7 @@ export function createServerContext(
   return {
     replica,
     state: replica.state,
+    onRequest: null,
     readSampler: null,
     limits: {
       frameBytesMax,
@@ -82,6 +83,9 @@ export function createServerContext(
     secrets,
     sasl: null,
     openBackup: () => Promise.reject(new Error('no storage')),
+    pollPolicy: () => Promise.reject(new Error('no ensemble to poll')),
+    pollUse: () => Promise.reject(new Error('no ensemble to poll')),
+    answerOperator: async () => JSON.stringify({ error: 'no operator commands' }),
     audit: null,
     subscriptions: observed(replica),
     sendQueue: new SendQueue(replica.turn),

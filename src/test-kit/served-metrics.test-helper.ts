@@ -68,7 +68,7 @@ function addOptionalParts(status: ProcessStatus): void {
     droppedPackets: () => Object.entries(NO_DROPS),
   });
   status.archive = withZeros({ isBehind: false, isMissing: false, restoreObstacle: null });
-  status.tls = () => withZeros({});
+  Object.defineProperty(status, 'tls', { value: () => withZeros({}) });
 }
 
 /** Each missing member is 0, whether it is read as a number or called. */

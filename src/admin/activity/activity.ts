@@ -74,8 +74,6 @@ export class EnsembleActivity {
   constructor(options: EnsembleActivityOptions) {
     this.options = options;
     this.context = options.context;
-    const { rpc } = options;
-    if (rpc !== null) rpc.onQuestion = (question, from) => this.reply(Object(question), from);
   }
 
   /** A dynamic observer learns only of its own clients. */
@@ -223,10 +221,7 @@ export class EnsembleActivity {
   }
 
   /** `from` is null for this server's own question. */
-  private async reply(
-    question: Question,
-    from: QuestionSender | null,
-  ): Promise<PollReply<unknown>> {
+  async reply(question: Question, from: QuestionSender | null): Promise<PollReply<unknown>> {
     const result = await this.resultOf(question, from);
     return { result, observers: this.options.rpc?.askable?.observers() ?? [] };
   }

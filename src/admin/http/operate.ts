@@ -19,7 +19,6 @@ export async function operate<T>(
   { rejections, waived, refusalCode }: Responses,
 ): Promise<T> {
   const { actions } = port.status;
-  if (actions === null) throw new HttpError(503, 'notServing', 'the server is not serving');
   const obstacles = actions.obstacles(request);
   for (const [name, error] of Object.entries(rejections))
     if (obstacles[name as Obstacle]) throw error;

@@ -1,6 +1,9 @@
 import { sameBytes } from '../../base/bytes.ts';
 import { processName } from '../../cluster/admission/duplicate-ids.ts';
-import { ClientActivityRpc } from '../../cluster/client-activity-rpc.ts';
+import {
+  ClientActivityRpc,
+  type ClientActivityRpcOptions,
+} from '../../cluster/client-activity-rpc.ts';
 import type { Hello } from '../../cluster/transport/hello.ts';
 import { NOT_A_MEMBER } from '../roles/known-peers.ts';
 import { MemberPeering } from '../roles/member-peering.ts';
@@ -9,9 +12,10 @@ import { ReplicatedRole } from '../roles/replicated.ts';
 import type { ReplicaInputs } from './create-replica.ts';
 
 /** Null for a standalone server. */
-export function startClientActivityRpc(
+export function createClientActivityRpc(
   { role, io: { clock }, storage }: ReplicaInputs,
   peering: Peering | null,
+  answer: ClientActivityRpcOptions['answer'],
 ): ClientActivityRpc | null {
   if (peering === null || !(role instanceof ReplicatedRole)) return null;
   const { clusterId } = storage.identity;
@@ -33,7 +37,7 @@ export function startClientActivityRpc(
   };
 
   const member = peering instanceof MemberPeering ? peering : null;
-  const rpc = new ClientActivityRpc({
+  return new ClientActivityRpc({
     self: role,
     clock,
     clusterId,
@@ -43,7 +47,6 @@ export function startClientActivityRpc(
       observers: () => member.observers.identities,
     },
     refuse: member === null ? refuseUnlisted : (hello) => member.known.refuseNonMember(hello),
+    answer,
   });
-  rpc.start();
-  return rpc;
 }

@@ -2,6 +2,7 @@ import { EnsembleActivity } from '../../admin/activity/activity.ts';
 import type { ProcessStatus } from '../../admin/process-status.ts';
 import { SequenceOverflowMonitor } from '../../admin/sequence-overflow-monitor.ts';
 import type { Archiver } from '../../archive/upload/archiver.ts';
+import type { ClientActivityRpc } from '../../cluster/client-activity-rpc.ts';
 import { sleep } from '../../io/clock.ts';
 import { isDiskError } from '../../io/disk.ts';
 import { startTask } from '../../io/scheduler.ts';
@@ -30,7 +31,7 @@ import { MemberPeering } from '../roles/member-peering.ts';
 import type { Peering } from '../roles/peering.ts';
 import type { StartOverRequest } from '../startup/start-over.ts';
 import { openBackupSnapshot } from './backup-snapshot.ts';
-import { startClientActivityRpc } from './client-activity-rpc.ts';
+import { createClientActivityRpc } from './client-activity-rpc.ts';
 import { createControls } from './controls.ts';
 import { createReplica, type ReplicaInputs } from './create-replica.ts';
 import { ShutdownDrain } from './drain.ts';
@@ -70,6 +71,9 @@ export class ReplicaInstance {
   private readonly reaper: ContainerAndTtlReaper;
   private readonly clientPort: ClientPort;
   private readonly context: ServerContext;
+  /** Null for a standalone server. */
+  private readonly rpc: ClientActivityRpc | null;
+  private readonly activity: EnsembleActivity;
   private readonly gossip: GossipAgent | null;
   /** Null for a standalone server. */
   private readonly peering: Peering | null;
@@ -130,6 +134,20 @@ export class ReplicaInstance {
     const onLeader = (leader: number | null): void => this.onLeader(leader);
     this.availability = role.createAvailability({ replica, peering, disk, tickTimeMs, onLeader });
     this.gossip = this.createGossip();
+    this.attachStatus(disk);
+    this.context = this.createContext(disk);
+    status.latencies.follow(this.context);
+    this.clientPort = new ClientPort(this.context);
+    this.rpc = createClientActivityRpc(options, peering, (question, from) =>
+      this.activity.reply(Object(question), from),
+    );
+    const { context, rpc } = this;
+    this.activity = new EnsembleActivity({ context, rpc, gossip: () => status.gossip, logger });
+  }
+
+  private attachStatus(disk: DiskFaultPolicy): void {
+    const { io, storage, recovered, role, status, listener } = this.options;
+    const { replica, peering, member } = this;
     status.attach({
       replica,
       storage,
@@ -137,7 +155,7 @@ export class ReplicaInstance {
       ensemble: role.config,
       availability: this.availability,
       snapshotter: this.snapshotter,
-      sequences: new SequenceOverflowMonitor(replica.state.tree, logger),
+      sequences: new SequenceOverflowMonitor(replica.state.tree, io.logger),
       disk,
       immediateConditions: () => [
         ...disk.conditions,
@@ -149,13 +167,10 @@ export class ReplicaInstance {
       hasMembershipMismatch: () => member?.hasMembershipMismatch === true,
       isBackedOff: () => peering?.isBackedOff === true,
       isConnected: (id) => peering?.isConnected(id) === true,
-      clientPort: () => options.listener.port,
+      clientPort: () => listener.port,
       admission: () => member?.admissionStatus ?? null,
       diagnosis: () => member?.noLeaderReporter.diagnosis ?? null,
     });
-    this.context = this.createContext(disk);
-    status.latencies.follow(this.context);
-    this.clientPort = new ClientPort(this.context);
   }
 
   private createDiskPolicy(store: ReplicaStore): DiskFaultPolicy {
@@ -236,6 +251,8 @@ export class ReplicaInstance {
       hasDiskSpace: () => disk.acceptsWrites && !this.files.isDetached,
       isExhausted: () => disk.isExhausted || this.files.isDetached,
       openBackup: (client) => this.openBackup(client),
+      pollPolicy: (policy) => this.activity.check(policy),
+      pollUse: (detail) => this.activity.use(detail),
       fourLetterWord: listener.fourLetterWord,
       answerOperator: listener.answerOperator,
       availability: this.availability,
@@ -261,17 +278,13 @@ export class ReplicaInstance {
     const accept = this.clientPort.accept.bind(this.clientPort);
     listener.attach(accept);
     const lookup = startSessionLookup(this.options, this.context, this.peering);
-    const rpc = startClientActivityRpc(this.options, this.peering);
+    this.rpc?.start();
     const peerStatusPoll = startPeerStatusPoll(this.options, this.replica, this.peering);
-    for (const task of [lookup, rpc, peerStatusPoll]) this.stops.push(() => task?.stop());
+    for (const task of [lookup, this.rpc, peerStatusPoll]) this.stops.push(() => task?.stop());
     const { storage, status } = this.options;
-    const { context, replica, member } = this;
+    const { context, replica, member, activity } = this;
     const writeSnapshot = (): void => this.requestSnapshot();
     const controls = createControls({ io, storage, replica, member, writeSnapshot });
-    const gossip = () => status.gossip;
-    const activity = new EnsembleActivity({ context, rpc, gossip, logger: io.logger });
-    context.pollPolicy = (policy) => activity.check(policy);
-    context.pollUse = (detail) => activity.use(detail);
     status.clients = { context, storage, controls, lookup, activity, peerStatusPoll, accept };
     this.peering?.start(this.replica, config, this.gossip);
     role.lineage?.attach({

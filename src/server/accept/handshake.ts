@@ -85,7 +85,7 @@ export class ConnectHandshake {
     const { answerOperator } = caller.context;
     const request = readOperatorRequest(view, at, to);
     if (request === undefined) return 'incomplete';
-    if (request !== null && answerOperator !== undefined) {
+    if (request !== null) {
       this.isOperator = true;
       void answerOperator(request, caller).then((reply) => this.sendText(reply));
       return 'answered';

@@ -1,5 +1,6 @@
 import type { Clock } from '../../io/clock.ts';
 import { startTask } from '../../io/scheduler.ts';
+import { finish, type Work } from '../../io/slices.ts';
 import type { EventLoopTurn } from '../../replica/turn.ts';
 import type { Policy, Tenant } from '../../state/policy/policy.ts';
 import type { State } from '../../state/state.ts';
@@ -81,8 +82,8 @@ export class TenantAccounts {
   readonly held: Set<HeldConnection> = new Set();
   readonly throttles: GrowthThrottles;
   readonly silentSessions: UnusedSessionLimiter = new UnusedSessionLimiter();
-  /** Moves the connections that have not had their slice since the policy changed. */
-  finishMoves: () => void = () => {};
+  /** Moves each connection to its account under the latest policy. Null before the first change. */
+  private moves: Work | null = null;
   private byName = new Map<string, TenantAccount>();
   private readonly sweepMs: number;
   private stopSweep: (() => void) | null = null;
@@ -114,6 +115,15 @@ export class TenantAccounts {
       account?.setLimits(tenant);
       if (account !== undefined) this.byName.set(tenant.name, account);
     }
+  }
+
+  beginMoves(moves: Work): void {
+    this.moves = moves;
+  }
+
+  /** Moves the connections that have not had their slice since the policy changed. */
+  finishMoves(): void {
+    if (this.moves !== null) finish(this.moves);
   }
 
   hold(connection: HeldConnection): void {

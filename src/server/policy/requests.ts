@@ -32,7 +32,7 @@ export function serveGetPolicy(caller: Caller, reader: Reader, xid: number): voi
   const { context } = caller;
   const asked = reader.remaining > 0 ? reader.ustring() : null;
   const detail = USE_DETAILS.find((known) => known === asked);
-  if (detail === undefined || !context.pollUse) {
+  if (detail === undefined) {
     replyJson(caller, xid, context.state.zxid, statusOf(context));
     return;
   }
@@ -73,7 +73,7 @@ export function serveCheckPolicy(caller: Caller, reader: Reader, xid: number): v
   const { level } = context.state;
   const isOffered =
     isWriteAt(Op.setPolicy, level) && (policy === null || levelOfPolicy(policy.document) <= level);
-  if (!isOffered || !context.pollPolicy || policy === null)
+  if (!isOffered || policy === null)
     replies.header(xid, context.state.zxid, isOffered ? Err.badArguments : Err.unimplemented);
   else replyLater(caller, xid, context.pollPolicy(policy));
 }

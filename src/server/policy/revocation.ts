@@ -1,4 +1,4 @@
-import { each, finish, SlicedWorkQueue, type Work } from '../../io/slices.ts';
+import { each, SlicedWorkQueue, type Work } from '../../io/slices.ts';
 import { Perm } from '../../protocol/constants.ts';
 import { WatchMode } from '../../replica/watches/watcher.ts';
 import { type LostPermissions, LostPermissionsCache } from '../../state/policy/lost-permissions.ts';
@@ -10,12 +10,12 @@ const REVOKED = 'connection closed: the new tenant policy takes away read access
 const CONNECTION_COST = 2;
 const MOVE_COST = 4;
 
-/** Reacts to each change of the policy, at its position in the log. */
-export function followPolicy(context: ServerView): void {
+/** Call the result at each write of the policy, at its position in the log. */
+export function policyFollower(context: ServerView): () => void {
   const { replica, state, policyMonitor } = context;
   const revocations = new SlicedWorkQueue(replica.slices);
   let before = state.policy;
-  replica.onPolicy = () => {
+  return () => {
     const { policy } = state;
     if (policy === before) return;
     replica.watches.closeSeries();
@@ -24,7 +24,7 @@ export function followPolicy(context: ServerView): void {
     const callers = [...context.connections];
     // A connection that has a request to run does not wait for its slice.
     const moves = each(callers, MOVE_COST, (caller) => caller.followPolicy());
-    context.accounts.finishMoves = () => finish(moves);
+    context.accounts.beginMoves(moves);
     replica.slices.run(moves);
     const ready = callers.filter(({ phase }) => phase === 'ready');
     if (policy !== null) revocations.add(closeRevoked(ready, before, policy));
