@@ -69,7 +69,17 @@ function roleOf(
       isDetached: () => false,
       fullAtMs: () => null,
     }),
-    reachesLeader: () => replica.reachesLeader ?? true,
+    isDynamic: false,
+    isContested: () => false,
+    peering: {
+      get reachesLeader() {
+        return replica.reachesLeader ?? true;
+      },
+      isLeaderOverdue: false,
+      startWaitState: null,
+      awaitsSnapshot: false,
+      leaderDecidedSlot: 0,
+    },
     replica: Object.assign(replica, {
       paxos,
       handOver,

@@ -12,7 +12,7 @@ import type { DroppedClients } from '../../server/client-port.ts';
 import { clientsOf, type ReplicationFacts, type ServiceState } from '../../server/service/state.ts';
 import type { DiskFaultPolicy } from '../disk/policy.ts';
 import { LagMonitor } from './lag-monitor.ts';
-import type { StartWaitState } from './peering.ts';
+import type { Peering, StartWaitState } from './peering.ts';
 
 /** As in ZooKeeper, a server looks for a leader for this long before it turns read-only. */
 const READ_ONLY_AFTER_MS = 2_000;
@@ -25,24 +25,18 @@ type Drop = (which: DroppedClients) => number;
 export interface AvailabilityOptions {
   readonly ensemble: EnsembleConfig;
   /** A dynamic observer only learns decided entries. */
-  readonly isDynamic?: boolean;
+  readonly isDynamic: boolean;
   readonly tickTimeMs: number;
   readonly clock: Clock;
   readonly logger: Logger;
   readonly replica: Replica;
   readonly disk: DiskFaultPolicy;
-  /** False while this server hears the leader, but its own messages do not arrive there. */
-  readonly reachesLeader: () => boolean;
+  readonly peering: Pick<
+    Peering,
+    'reachesLeader' | 'isLeaderOverdue' | 'startWaitState' | 'awaitsSnapshot' | 'leaderDecidedSlot'
+  >;
   /** True while another ensemble may have replaced this one. */
-  readonly isContested?: () => boolean;
-  /** See `Peering.isLeaderOverdue`. */
-  readonly isLeaderOverdue?: () => boolean;
-  /** See `Peering.startWaitState`. */
-  readonly startWaitState?: () => StartWaitState | null;
-  /** See `Peering.awaitsSnapshot`. */
-  readonly awaitsSnapshot?: () => boolean;
-  /** See `Peering.leaderDecidedSlot`. */
-  readonly leaderDecidedSlot?: () => number;
+  readonly isContested: () => boolean;
 }
 
 /** What the role contributes to the service state. */
@@ -81,11 +75,11 @@ export class EnsembleAvailability implements Availability {
     const { writeDelayMs, syncLimitMs } = options.ensemble.timeouts;
     this.lag = new LagMonitor({
       lastSlot: () => options.replica.paxos.status.lastSlot,
-      leaderDecidedSlot: () => options.leaderDecidedSlot?.() ?? 0,
-      awaitsSnapshot: () => options.awaitsSnapshot?.() === true,
+      leaderDecidedSlot: () => options.peering.leaderDecidedSlot,
+      awaitsSnapshot: () => options.peering.awaitsSnapshot,
       lagMs: () => options.replica.liveness.lag.lagMs,
       // Beyond `syncLimit` a member holds its clients' requests. A dynamic observer does not.
-      limitMs: options.isDynamic === true ? writeDelayMs : syncLimitMs,
+      limitMs: options.isDynamic ? writeDelayMs : syncLimitMs,
     });
     this.lostLeaderMs = options.clock.monotonicMs();
   }
@@ -128,24 +122,24 @@ export class EnsembleAvailability implements Availability {
   }
 
   private get startWaitState(): StartWaitState | null {
-    return this.options.startWaitState?.() ?? null;
+    return this.options.peering.startWaitState;
   }
 
   private get isInContact(): boolean {
-    return this.hearsLeader && this.options.reachesLeader();
+    return this.hearsLeader && this.options.peering.reachesLeader;
   }
 
   /** The time without a leader counts too, as it does when a handshake is rejected. */
   private get isLeaderUnreachable(): boolean {
     const limit = this.checksBeforeUnreachable;
     if (this.unreachableChecks >= limit) return true;
-    return this.isolatedChecks >= limit && !this.options.reachesLeader();
+    return this.isolatedChecks >= limit && !this.options.peering.reachesLeader;
   }
 
   /** A raised election timeout must not keep clients on the silent side of a partition. */
   private get hearsLeader(): boolean {
-    const { replica, isLeaderOverdue } = this.options;
-    return replica.hasLeader && isLeaderOverdue?.() !== true;
+    const { replica, peering } = this.options;
+    return replica.hasLeader && !peering.isLeaderOverdue;
   }
 
   /** No session is confirmed without a connection to the leader, but it may break briefly. */
@@ -160,16 +154,14 @@ export class EnsembleAvailability implements Availability {
   private get isStuckInElection(): boolean {
     const { replica, disk, isDynamic } = this.options;
     const { promised, ballot } = replica.paxos.status;
-    return isDynamic !== true && disk.isBlocked && compareBallots(promised, ballot) > 0;
+    return !isDynamic && disk.isBlocked && compareBallots(promised, ballot) > 0;
   }
 
   /** A new session is an entry of the leader, which a member accepts only on top of its log. */
   private get hasLeadersLog(): boolean {
     const { paxos } = this.options.replica;
     if (this.lag.isBehind) return false;
-    return (
-      this.options.isDynamic === true || sameBallot(paxos.status.accepted, paxos.status.ballot)
-    );
+    return this.options.isDynamic || sameBallot(paxos.status.accepted, paxos.status.ballot);
   }
 
   start(drop: Drop, service: () => ServiceState): void {
@@ -196,15 +188,15 @@ export class EnsembleAvailability implements Availability {
   private get mayRefuseClients(): boolean {
     const { ensemble, replica, disk, isContested } = this.options;
     if (this.refusing || disk.refusesClients || disk.isDetachedAlone) return true;
-    if (isContested?.() === true) return true;
+    if (isContested()) return true;
     return !ensemble.leaderServes && replica.paxos.status.role === 'leader';
   }
 
   private checkLag(): void {
-    const { replica, clock, leaderDecidedSlot, isDynamic } = this.options;
+    const { replica, clock, peering, isDynamic } = this.options;
     const nowMs = clock.monotonicMs();
-    replica.liveness.lag.noteDecided(leaderDecidedSlot?.() ?? 0, replica.state.slot, nowMs);
-    replica.liveness.sampleLag(nowMs, isDynamic === true);
+    replica.liveness.lag.noteDecided(peering.leaderDecidedSlot, replica.state.slot, nowMs);
+    replica.liveness.sampleLag(nowMs, isDynamic);
     this.lag.check();
   }
 
@@ -253,8 +245,8 @@ export class EnsembleAvailability implements Availability {
 
   /** Under a one-way partition, this server receives everything but cannot answer its clients. */
   private checkLeaderReachable(): void {
-    const { logger, replica, reachesLeader } = this.options;
-    this.unreachableChecks = reachesLeader() ? 0 : this.unreachableChecks + 1;
+    const { logger, replica, peering } = this.options;
+    this.unreachableChecks = peering.reachesLeader ? 0 : this.unreachableChecks + 1;
     if (this.unreachableChecks !== this.checksBeforeUnreachable) return;
     const message = 'leader unreachable: rejecting new clients';
     logger.warn({ leader: replica.paxos.status.leaderId }, message);

@@ -61,8 +61,8 @@ export interface Peering {
   readonly reachesLeader: boolean;
   /** The leader or its quorum is silent, and only a raised timeout keeps this server waiting. */
   readonly isLeaderOverdue: boolean;
-  /** Null at any other time, and absent on a dynamic observer. */
-  readonly startWaitState?: StartWaitState | null;
+  /** Null at any other time, and on a dynamic observer. */
+  readonly startWaitState: StartWaitState | null;
   /** A peer is sending a snapshot, without which this server cannot apply later entries. */
   readonly awaitsSnapshot: boolean;
   /** How far the leader is known to have decided, which may be beyond this log; 0 if unknown. */

@@ -91,19 +91,14 @@ export abstract class ReplicatedRole {
     const { clock, logger } = this.io;
     const ensemble = this.config;
     parts.replica.stats.watchLeader(onLeader);
-    const reachesLeader = (): boolean => peering.reachesLeader;
     return new EnsembleAvailability({
       ...parts,
       isDynamic: this.isDynamic,
       ensemble,
       clock,
       logger,
-      reachesLeader,
+      peering,
       isContested: () => this.lineage?.refusesClients === true,
-      isLeaderOverdue: () => peering.isLeaderOverdue,
-      startWaitState: () => peering.startWaitState ?? null,
-      awaitsSnapshot: () => peering.awaitsSnapshot,
-      leaderDecidedSlot: () => peering.leaderDecidedSlot,
     });
   }
 
