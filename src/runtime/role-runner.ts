@@ -198,7 +198,7 @@ export class RoleRunner {
     // The shutdown reports the failure of an instance.
     if (ending.aborted || this.instance?.failure != null) return;
     this.instance = null;
-    this.role.forgetInstance?.();
+    this.role.forgetInstance();
     status.detach('installing-snapshot');
   }
 

@@ -83,7 +83,7 @@ function newAgent(config: ServerConfig = configOf(), role?: AgentOptions['role']
   const agent = GossipAgent.for({
     config,
     io,
-    role: role ?? new StandaloneRole(io),
+    role: role ?? new StandaloneRole(io, null),
     storage: { identity: { replicaId: id, clusterId: id } } as unknown as Storage,
     replica: { paxos, state: { slot: 3, zxid: 4 }, hasLeader: true } as unknown as Replica,
     membership: () => null,

@@ -48,10 +48,11 @@ function located(...lines: string[]) {
   const config = configOf(...lines);
   const io = { clock: new SimClock(), secrets: new NodeSecrets() } as never;
   const { ensemble } = config;
+  const settings = { isStandalone: false, autoReplace: true, appliesLines: true };
   const role =
     ensemble === null
-      ? new StandaloneRole(io)
-      : new MemberRole(io, ensemble, new Uint8Array(16), '/d');
+      ? new StandaloneRole(io, null)
+      : new MemberRole(io, ensemble, new Uint8Array(16), config, null, settings);
   return { config, role, gossip: config.gossip as GossipConfig };
 }
 

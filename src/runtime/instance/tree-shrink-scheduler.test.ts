@@ -54,7 +54,14 @@ function afterDeletion() {
       await snapshotter.settled();
     }
   };
-  return { tree, clock, shrinking: new TreeShrinkScheduler(parts), disk, idleFor, snapshotBytes };
+  return {
+    tree,
+    clock,
+    shrinking: new TreeShrinkScheduler({ ...parts, releaseMemory: undefined }),
+    disk,
+    idleFor,
+    snapshotBytes,
+  };
 }
 
 it('an idle server releases the memory, and then writes one small snapshot', async () => {

@@ -36,7 +36,7 @@ export interface TreeShrinkSchedulerOptions {
   readonly shrinker: Pick<Shrinker, 'isDue' | 'isBlocked' | 'step'>;
   readonly snapshotter: Pick<Snapshotter, 'hasShrunk' | 'isWriting'>;
   readonly writeSnapshot: () => void;
-  readonly releaseMemory?: (() => Promise<void>) | undefined;
+  readonly releaseMemory: (() => Promise<void>) | undefined;
 }
 
 /**

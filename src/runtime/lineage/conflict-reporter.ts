@@ -11,7 +11,7 @@ const RELATIVES: readonly string[] = ['ancestor', 'successor', 'sibling'];
 /** What this server tells `quoll resolve` while it knows of another ensemble. */
 export class ConflictReporter {
   /** Of the process. Its role may differ, as while an ensemble shrinks to a standalone server. */
-  settings: JoinSettings = { isStandalone: false, autoReplace: true, appliesLines: true };
+  private readonly settings: JoinSettings;
   /** See `Dispute`. A server that gives way keeps those of the order that it obeys. */
   linesToSet: readonly NumberedLine[] = [];
   private readonly localHistory: LocalHistoryReporter;
@@ -20,7 +20,12 @@ export class ConflictReporter {
   private search: DivergentWriteSearch | null = null;
   private isSearching = false;
 
-  constructor(localHistory: LocalHistoryReporter, inFile: readonly NamedServer[]) {
+  constructor(
+    localHistory: LocalHistoryReporter,
+    inFile: readonly NamedServer[],
+    settings: JoinSettings,
+  ) {
+    this.settings = settings;
     this.localHistory = localHistory;
     this.inFile = inFile;
   }

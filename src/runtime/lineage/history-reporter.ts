@@ -57,6 +57,21 @@ export class LocalHistoryReporter {
     this.quorumLostMs = quorumLostMs;
   }
 
+  recovered(state: State, memory: Memory): void {
+    this.state = state;
+    this.memory = memory;
+  }
+
+  attach(instance: LineageInstance): void {
+    this.instance = instance;
+    this.state = null;
+  }
+
+  detach(): void {
+    this.noteLeader();
+    this.instance = null;
+  }
+
   /** Call it regularly, and before the instance ends: an outage counts from the last call. */
   noteLeader(): void {
     if (this.isLed) this.leaderMs = this.clock.monotonicMs();

@@ -44,6 +44,8 @@ export class LineageCommands implements LineageStatus {
   /** Of the current role; null unless that is a member. */
   private current: LineageDriver | null = null;
   readonly setAsideWatch: SetAsideDataMonitor;
+  /** For the driver of each role. */
+  readonly joinSettings: JoinSettings;
   private readonly config: ServerConfig;
   private readonly io: LineageCommandsIo;
   private readonly isServing: () => boolean;
@@ -56,6 +58,7 @@ export class LineageCommands implements LineageStatus {
     this.config = config;
     this.io = io;
     this.isServing = isServing;
+    this.joinSettings = joinSettingsOf(config);
     this.archiveCheck = new ArchiveCheck(config);
     this.setAsideWatch = new SetAsideDataMonitor(io, config);
   }
@@ -64,7 +67,6 @@ export class LineageCommands implements LineageStatus {
     // `recover` restarts the role, and the other survivors must still see that it has run.
     const { isRecovering = false, departure = null } = this.current ?? {};
     if (next !== null) next.isRecovering = isRecovering && departure === null;
-    if (next !== null) next.conflictReporter.settings = joinSettingsOf(this.config);
     this.linesToSet = this.current?.hasLeft ? this.current.conflictReporter.linesToSet : null;
     this.current = next;
   }

@@ -6,6 +6,7 @@ import { loadPeerNotes } from '../../cluster/admission/peer-notes.ts';
 import { addressesOfAll, areDisjoint } from '../../cluster/admission/used-addresses.ts';
 import type { BootstrapObstacle } from '../../cluster/bootstrap/plan.ts';
 import { type Ancestor, findAncestor, mergeAncestors } from '../../cluster/lineage/ancestor.ts';
+import type { JoinSettings } from '../../cluster/lineage/dispute.ts';
 import { whyToGiveWay } from '../../cluster/lineage/later-writes.ts';
 import {
   isOfEnsemble,
@@ -68,12 +69,12 @@ export interface LineageSelf {
   readonly initialConfiguration: Configuration;
   readonly config: { readonly mayHaveGrown?: boolean } | null;
   /** The members in slot 1, if the log still has that entry. */
-  readonly firstMembership?: Membership | null;
+  readonly firstMembership: Membership | null;
   readonly peerIo: PeerIo;
   readonly listener: PeerListener;
   readonly peerPoll: PeerPoll;
   /** What keeps an empty server from joining. */
-  readonly obstacle?: BootstrapObstacle | null;
+  readonly obstacle: BootstrapObstacle | null;
 }
 
 /** Polls other ensembles, gives the facts to `stepLineage`, and performs its actions. */
@@ -106,13 +107,13 @@ export class LineageDriver {
   /** Storage may close under a task, or the disk may be full. A later round tries again. */
   private readonly retry = (error: unknown) => this.io.logger.debug({ error }, 'lineage: retrying');
 
-  constructor(self: LineageSelf, io: LineageIo, directories: Directories) {
+  constructor(self: LineageSelf, io: LineageIo, directories: Directories, settings: JoinSettings) {
     this.self = self;
     this.io = io;
     this.directories = directories;
     this.runId = new Reader(io.secrets.randomBytes(4)).i32();
     this.localHistory = new LocalHistoryReporter(io.clock, this.timeouts);
-    this.conflictReporter = new ConflictReporter(this.localHistory, self.servers);
+    this.conflictReporter = new ConflictReporter(this.localHistory, self.servers, settings);
     const { peerPoll, serverId } = self;
     const inFile = peerAddresses(self.servers, null).filter((one) => one.serverId !== serverId);
     this.neighbors = new NeighborPoller({
@@ -163,18 +164,17 @@ export class LineageDriver {
   /** The data directory has been recovered. */
   belongsTo(clusterId: Uint8Array, state: State, memory: Memory = this.localHistory.memory): void {
     this.clusterId = clusterId;
-    Object.assign(this.localHistory, { state, memory });
+    this.localHistory.recovered(state, memory);
     if (this.ancestors.length > 0) this.review();
   }
 
   attach(instance: LineageInstance): void {
-    Object.assign(this.localHistory, { instance, state: null });
+    this.localHistory.attach(instance);
     this.round();
   }
 
   detach(): void {
-    this.localHistory.noteLeader();
-    this.localHistory.instance = null;
+    this.localHistory.detach();
   }
 
   /** Resolves when nothing is being written any more. */

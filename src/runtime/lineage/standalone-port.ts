@@ -1,4 +1,5 @@
 import { quorumAddresses } from '../../cluster/admission/addresses.ts';
+import type { JoinSettings } from '../../cluster/lineage/dispute.ts';
 import { PeerPoll } from '../../cluster/peer-poll.ts';
 import { Purpose } from '../../cluster/transport/hello.ts';
 import { PeerListener } from '../../cluster/transport/listener.ts';
@@ -27,6 +28,7 @@ export interface StandalonePort {
 export async function openStandalonePort(
   config: ServerConfig,
   io: StandalonePortIo,
+  settings: JoinSettings,
 ): Promise<StandalonePort | null> {
   const own = config.standaloneLine;
   if (own === undefined || (await readAncestors(io, config.dataDir)).length === 0) return null;
@@ -39,10 +41,19 @@ export async function openStandalonePort(
   );
   const initialConfiguration = soleVoter(serverId);
   const self = { serverId, line: printServerLine(own), servers: [own], config: null };
+  const withoutEnsemble = { firstMembership: null, obstacle: null };
   const lineage = new LineageDriver(
-    { ...self, initialConfiguration, peerIo, listener, peerPoll },
+    {
+      ...self,
+      initialConfiguration,
+      peerIo,
+      listener,
+      peerPoll,
+      ...withoutEnsemble,
+    },
     io,
     config,
+    settings,
   );
   io.peerSecurity?.start(
     { io: createPeerIo(io, config.timeouts, true), listener, serverId, isDynamic: false },

@@ -10,7 +10,6 @@ it.each([
   const replica = new TestGroup().replica(1);
   replica.applier.pendingBytes = bytes;
   Object.defineProperty(replica.state, 'headroomBytes', { value });
-  const receiver = new CatchUpReceiver({} as never);
-  receiver.replica = replica;
+  const receiver = new CatchUpReceiver({} as never, { replica }, null);
   expect(receiver.hasBacklog).toBe(waits);
 });

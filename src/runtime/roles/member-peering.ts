@@ -42,11 +42,13 @@ export class MemberPeering implements Peering {
   readonly known: KnownPeers;
   readonly fetcher: Fetcher;
   readonly noLeaderReporter: NoLeaderReporter;
+  replica: Replica | null = null;
+  /** Null until the start, and if this server does not gossip. */
+  gossip: GossipAgent | null = null;
   private readonly options: MemberPeeringOptions;
   private readonly slowness: SlownessMonitor;
   private readonly unsteady: UnsteadyFollowerDetector;
   private readonly catchUp: MemberCatchUp;
-  private replica: Replica | null = null;
   private reconciler: MembershipReconciler | null = null;
   private leadership: MemberLeadership | null = null;
   private stops: (() => void)[] = [];
@@ -70,7 +72,7 @@ export class MemberPeering implements Peering {
       canElect: (replica) => this.known.canElect(replica),
       onTrust: () => {
         this.known.dialMembers();
-        this.known.gossip?.membersChanged();
+        this.gossip?.membersChanged();
       },
     });
     this.known = new KnownPeers(options, this.admission, this);
@@ -194,8 +196,8 @@ export class MemberPeering implements Peering {
   }
 
   start(replica: Replica, config: ServerConfig, gossip: GossipAgent | null): void {
-    this.known.gossip = gossip;
-    this.replica = this.known.replica = this.catchUp.target.replica = replica;
+    this.gossip = gossip;
+    this.replica = replica;
     const { role, io, storage } = this.options;
     this.leadership = this.startLeadership(replica);
     this.admission.start(replica, config);
@@ -234,7 +236,7 @@ export class MemberPeering implements Peering {
     this.peers.noteArrivals((id, { arriving }) => this.slowness.noteArriving(id, arriving));
     const { leaderId } = replica.paxos.status;
     if (leaderId !== null && this.peers.isReceivingLongFrame(leaderId))
-      this.known.gossip?.driver?.noteReceiving();
+      this.gossip?.driver?.noteReceiving();
     replica.tick(stalledMs);
     this.unsteady.tick(replica.paxos.status, this.peers);
   }
@@ -284,7 +286,7 @@ export class MemberPeering implements Peering {
     for (const stop of this.stops) stop();
     this.fetcher.stop();
     this.disconnect();
-    this.replica = this.known.replica = this.catchUp.target.replica = null;
+    this.replica = null;
   }
 
   /** Saves the notes that outlast the log. */

@@ -26,7 +26,11 @@ it('a member that cannot bind its quorum port fails with an error that names its
   } as unknown as Io;
   const ensemble = config?.ensemble;
   if (ensemble === null || ensemble === undefined) throw new Error('no ensemble');
-  const failure = await MemberRole.open(io, ensemble, '/d').catch((error: unknown) => error);
+  const directories = { dataDir: '/d', dataLogDir: '/d' };
+  const settings = { isStandalone: false, autoReplace: true, appliesLines: true };
+  const failure = await MemberRole.open(io, ensemble, directories, null, settings).catch(
+    (error: unknown) => error,
+  );
   expect(failure).toBeInstanceOf(QuorumPortError);
   expect(String(failure)).toContain('correct the line server.2');
 });

@@ -20,6 +20,7 @@ import { type KnownMember, serveBootstrap } from '../../cluster/bootstrap/note.t
 import type { BootstrapObstacle } from '../../cluster/bootstrap/plan.ts';
 import { type Seed, SPENT } from '../../cluster/bootstrap/seeds.ts';
 import { publishedServers } from '../../cluster/bootstrap/texts.ts';
+import type { JoinSettings } from '../../cluster/lineage/dispute.ts';
 import { answering } from '../../cluster/peer-poll.ts';
 import { serveProbes } from '../../cluster/reconciler/probe.ts';
 import type { ServerLines } from '../../cluster/reconciler/server-lines.ts';
@@ -105,6 +106,7 @@ export class MemberRole extends ReplicatedRole implements ServerRole {
     identity: Uint8Array,
     place: Directories,
     gate: BootstrapGate | null,
+    settings: JoinSettings,
   ) {
     super(io, config, identity, place.dataDir);
     this.gate = gate;
@@ -117,7 +119,7 @@ export class MemberRole extends ReplicatedRole implements ServerRole {
       this.published,
       () => this.peerNotes,
     );
-    this.lineage = new LineageDriver(this, io, place);
+    this.lineage = new LineageDriver(this, io, place, settings);
     this.line = lineOf(config.servers, config.serverId);
     this.text = bootstrapText(config);
   }
@@ -154,11 +156,12 @@ export class MemberRole extends ReplicatedRole implements ServerRole {
     config: EnsembleConfig,
     place: Directories,
     gate: BootstrapGate | null,
+    settings: JoinSettings,
   ): Promise<MemberRole> {
     const { disk, checksums, secrets } = io;
     const fresh = secrets.randomBytes(16);
     const identity = await loadOrCreateIdentity(disk, checksums, place.dataDir, fresh);
-    const role = new MemberRole(io, config, identity, place, gate);
+    const role = new MemberRole(io, config, identity, place, gate, settings);
     await role.lineage.load();
     await openQuorumPort(role.listener, config, io);
     role.lineage.start();

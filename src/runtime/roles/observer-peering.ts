@@ -46,6 +46,8 @@ export interface ObserverPeeringOptions extends PeeringOptions {
 /** A dynamic observer's connections: one upstream link to a member, and bulk transfers. */
 export class ObserverPeering implements Peering {
   readonly peers: Upstream;
+  readonly startWaitState: null = null;
+  replica: Replica | null = null;
   readonly gossipReader: GossipReader = {
     onDeliveries: (entries, after) => this.deliver(entries, after),
     onFetchFrom: ({ meta }) => this.fetch(serverOfTag(meta.serverId) ?? ANY),
@@ -80,7 +82,7 @@ export class ObserverPeering implements Peering {
       process: role.process,
     };
     this.slowness = new SlownessMonitor(peerIo.nowMs);
-    this.target = new CatchUpReceiver(options);
+    this.target = new CatchUpReceiver(options, this, null);
     this.fetcher = new Fetcher({
       io: peerIo,
       clock,
@@ -165,7 +167,7 @@ export class ObserverPeering implements Peering {
 
   start(replica: Replica, config: ServerConfig, gossip: GossipAgent | null): void {
     const { clock } = this.options.io;
-    this.target.replica = replica;
+    this.replica = replica;
     this.startedMs = clock.monotonicMs();
     this.gossip = gossip;
     const { role, storage, io } = this.options;
@@ -212,7 +214,7 @@ export class ObserverPeering implements Peering {
     for (const stop of this.stops) stop();
     this.fetcher.stop();
     this.disconnect();
-    this.target.replica = null;
+    this.replica = null;
   }
 
   membersChanged(): void {
@@ -274,7 +276,7 @@ export class ObserverPeering implements Peering {
   private deliver(entries: readonly DeliveredEntry[], after: Anchor): void {
     const hash = entries[entries.length - 1]?.hash;
     // The broadcast tree has no flow control here. The voter has, and fills the gap later.
-    if (hash !== undefined && this.target.replica?.hasDiskBacklog !== true)
+    if (hash !== undefined && this.replica?.hasDiskBacklog !== true)
       this.target.learn(after, entries, hash);
   }
 

@@ -29,9 +29,10 @@ import type { Preparing, ServerRole } from './role.ts';
  */
 export class ObserverRole extends ReplicatedRole implements ServerRole {
   readonly isDynamic = true;
+  readonly local: null = null;
   readonly lineage: null = null;
   readonly hasPeers = true;
-  trustsLog = false;
+  trustsLog: boolean;
   private readonly addresses: readonly JoinAddress[];
   private saving: Promise<void> = Promise.resolve();
   private fetchPort: Promise<number> | null = null;
@@ -42,6 +43,7 @@ export class ObserverRole extends ReplicatedRole implements ServerRole {
     readonly addresses: readonly JoinAddress[];
     readonly identity: Uint8Array;
     readonly dataDir: string;
+    readonly trustsLog: boolean;
   }) {
     const { io, config, addresses, identity, dataDir } = options;
     const { addresses: _, ...settings } = config;
@@ -54,6 +56,7 @@ export class ObserverRole extends ReplicatedRole implements ServerRole {
       writeQuorumSize: 0,
     };
     super(io, ensemble, identity, dataDir);
+    this.trustsLog = options.trustsLog;
     this.startSecurity(true);
     this.addresses = addresses;
   }
@@ -67,9 +70,9 @@ export class ObserverRole extends ReplicatedRole implements ServerRole {
   ): Promise<ObserverRole> {
     const { disk, checksums, secrets } = io;
     const identity = await loadOrCreateIdentity(disk, checksums, dataDir, secrets.randomBytes(16));
-    const role = new ObserverRole({ io, config, addresses, identity, dataDir });
     const lines = addresses.map(addressText);
-    role.trustsLog = lines.join() === remembered?.join();
+    const trustsLog = lines.join() === remembered?.join();
+    const role = new ObserverRole({ io, config, addresses, identity, dataDir, trustsLog });
     const marked = [...lines, UNCONFIRMED];
     // Written only on a change, so that the server also starts on a full disk.
     if (!role.trustsLog && marked.join() !== remembered?.join())

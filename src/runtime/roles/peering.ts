@@ -52,6 +52,8 @@ export type StartWaitState = 'hears-leader' | 'reaches-quorum';
  */
 export interface Peering {
   readonly peers: PeerPort;
+  /** Null while the peering is not running. */
+  readonly replica: Replica | null;
   /** Null on a member, which gets the log from the leader. */
   readonly gossipReader: GossipReader | null;
   isConnected(serverId: number): boolean;

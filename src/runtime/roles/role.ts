@@ -41,9 +41,9 @@ export interface ServerRole extends GossipRole {
   /** The server exchanges its log with peers. */
   readonly isReplicated: boolean;
   /** Only a server that has a server line follows reconfig. */
-  readonly local?: LocalConfigUpdater;
+  readonly local: LocalConfigUpdater | null;
   /** Only a server that has a server line looks for successors and ancestors. */
-  readonly lineage?: LineageDriver | null;
+  readonly lineage: LineageDriver | null;
   /** Applies until the log contains a configuration. */
   readonly initialConfiguration: Configuration;
   /** The replica id for formatting an empty data directory. */
@@ -71,6 +71,6 @@ export interface ServerRole extends GossipRole {
   createPeering(options: PeeringOptions): Peering | null;
   createAvailability(parts: InstanceParts): Availability;
   /** Drops what refers to a replica instance that has ended, so that its state can be freed. */
-  forgetInstance?(): void;
+  forgetInstance(): void;
   close(): Promise<void>;
 }

@@ -28,11 +28,12 @@ export class StandaloneRole implements ServerRole {
   readonly hasPeers = false;
   readonly trustsLog = false;
   readonly initialConfiguration: Configuration = STANDALONE_CONFIGURATION;
+  readonly local: null = null;
   readonly lineage: LineageDriver | null;
   private readonly io: StandaloneIo;
   private readonly port: StandalonePort | null;
 
-  constructor(io: StandaloneIo, port: StandalonePort | null = null) {
+  constructor(io: StandaloneIo, port: StandalonePort | null) {
     this.io = io;
     this.port = port;
     this.lineage = port?.lineage ?? null;
@@ -69,6 +70,8 @@ export class StandaloneRole implements ServerRole {
   }
 
   serveBootstrap(): void {}
+
+  forgetInstance(): void {}
 
   /** No server line gives it an address, so gossip needs an explicit one. */
   canGossip({ port, address }: GossipConfig): boolean {

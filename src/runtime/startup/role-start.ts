@@ -183,12 +183,14 @@ export class RoleStart {
   /** Creates the role, which turns the offer into the first snapshot or discards it. */
   private async openRole(plan: RolePlan): Promise<ServerRole> {
     const { config, io, offer } = this;
+    const { joinSettings } = this.process.lineage;
     switch (plan.kind) {
       case 'standalone': {
         // Like a member, it listens wherever its server line says.
         const port = await openStandalonePort(
           config,
           config.peersOnLoopback ? this.ioOnAnyAddress : io,
+          joinSettings,
         );
         this.role = new StandaloneRole(io, port);
         this.process.lineage.attach(port?.lineage ?? null);
@@ -199,7 +201,7 @@ export class RoleStart {
         this.role = await ObserverRole.open(io, config, plan.addresses, this.found.joined);
         return this.role;
       case 'member': {
-        const member = await MemberRole.open(io, plan.ensemble, config, this.gate);
+        const member = await MemberRole.open(io, plan.ensemble, config, this.gate, joinSettings);
         this.role = member;
         member.reportTo(this.process.status);
         this.process.lineage.attach(member.lineage);

@@ -83,7 +83,8 @@ export class LineageServer {
     await disk.makeDirectory('/data/quoll');
     if (this.hasData) await writeAncestors(io, '/data', ensemble.ancestors);
     const self = this.self();
-    const lineage = new LineageDriver(self, io, DIRECTORIES);
+    const settings = { isStandalone: false, autoReplace: true, appliesLines: true };
+    const lineage = new LineageDriver(self, io, DIRECTORIES, settings);
     await lineage.load();
     this.lineage = lineage;
     if (!this.hasData) return;
@@ -131,7 +132,14 @@ export class LineageServer {
     const serve = (_: number, answer: LineageServer['answer']): void => {
       this.answer = answer;
     };
-    const self = { ...surveyor, line: lineOf(serverId), servers, config: null };
+    const self = {
+      ...surveyor,
+      line: lineOf(serverId),
+      servers,
+      config: null,
+      firstMembership: null,
+      obstacle: null,
+    };
     return { ...self, peerPoll, listener: { serve } } as unknown as LineageSelf;
   }
 
