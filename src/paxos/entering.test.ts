@@ -5,7 +5,7 @@ import { NO_BALLOT } from './ballot.ts';
 import { beginStopSign, type Configuration } from './configuration.ts';
 import { type Entry, EntryKind } from './entry.ts';
 import { Paxos } from './paxos.ts';
-import { NO_HASH, testChain } from './testing/chain.ts';
+import { NO_HASH, testChain, testCrc } from './testing/chain.ts';
 import { singleNodeOptions } from './testing/single-node.ts';
 
 const voters = [1, 2, 3].map((id) => ({ id, weight: 1, group: 0 }));
@@ -21,7 +21,7 @@ function log(): Entry[] {
   for (let slot = 1; slot <= 5; slot++) {
     const kind = slot === 3 ? EntryKind.configuration : EntryKind.batch;
     const body = slot === 3 ? stopSign.written().slice() : new Uint8Array([slot]);
-    const head = { slot, round: 1, replica: 2, kind, body };
+    const head = { slot, round: 1, replica: 2, kind, body, crc: testCrc(body) };
     const entry = { ...head, hash: testChain(after.hash, slot, 1, kind, 2, body) };
     entries.push(entry);
     after = entry;

@@ -4,6 +4,7 @@ import { Writer } from '../base/writer.ts';
 import { type Configuration, configurationIn } from '../paxos/configuration.ts';
 import { EntryKind } from '../paxos/entry.ts';
 import { FollowerProgress } from '../paxos/progress.ts';
+import { testCrc } from '../paxos/testing/chain.ts';
 import { encodeRecord } from '../protocol/codec.ts';
 import { Err, Op } from '../protocol/constants.ts';
 import { CommandFlag, CommandHeader, CommandKind } from '../state/command.ts';
@@ -101,7 +102,7 @@ class Bench {
   apply({ kind, body }: Proposal): [number, number] {
     const reader = new Reader();
     const hash = new Uint8Array(32);
-    openEntry(reader, { slot: 1, round: 1, replica: 1, kind, body, hash });
+    openEntry(reader, { slot: 1, round: 1, replica: 1, kind, body, crc: testCrc(body), hash });
     const length = reader.i32();
     const command = reader.bytes.slice(reader.at, reader.at + length);
     const { error, verdict } = this.h.apply(command);

@@ -1,6 +1,7 @@
 import { expect, it } from 'vitest';
 import { Writer } from '../base/writer.ts';
 import { EntryKind } from '../paxos/entry.ts';
+import { testCrc } from '../paxos/testing/chain.ts';
 import { CommandKind } from '../state/command.ts';
 import { encodeCommand, openingBody } from '../state/testing/commands.ts';
 import { replayed } from './evidence.ts';
@@ -12,6 +13,7 @@ it('names an opening by the id that its session gets', () => {
   const body = openingBody(4_000, hash);
   writer.buffer(encodeCommand({ kind: CommandKind.openSession, ...provisional, body }));
   const entry = { slot: 1, round: 1, replica: 1, kind: EntryKind.batch, hash, atUs: 0 };
-  const [opened] = replayed([{ ...entry, body: writer.written() }], () => {});
+  const batch = writer.written();
+  const [opened] = replayed([{ ...entry, body: batch, crc: testCrc(batch) }], () => {});
   expect(opened?.session).toBe(0x0200_0000_0000_0001n);
 });

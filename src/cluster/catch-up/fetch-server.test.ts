@@ -5,6 +5,7 @@ import { silentLogger } from '../../io/logger.ts';
 import { SimClock } from '../../io/memory/clock.ts';
 import type { BallotRange } from '../../paxos/ballot-ranges.ts';
 import { type Entry, EntryKind } from '../../paxos/entry.ts';
+import { testCrc } from '../../paxos/testing/chain.ts';
 import { type FrameHandler, type FrameStream, FrameType } from '../transport/frames.ts';
 import type { Greeting } from '../transport/hello.ts';
 import type { Acceptance, PeerListener } from '../transport/listener.ts';
@@ -15,7 +16,15 @@ const HASH = new Uint8Array(32);
 
 function entryAt(slot: number): Entry {
   const body = new Uint8Array(1);
-  return { slot, round: 1, replica: 1, kind: EntryKind.batch, body, hash: HASH };
+  return {
+    slot,
+    round: 1,
+    replica: 1,
+    kind: EntryKind.batch,
+    body,
+    crc: testCrc(body),
+    hash: HASH,
+  };
 }
 
 /** A member with the given log and snapshot, and the types of the frames that it sends. */

@@ -13,10 +13,12 @@ import { NodeChecksums } from '../../io/node/checksums.ts';
 import { NodeCiphers } from '../../io/node/crypto/ciphers.ts';
 import { NodeSecrets } from '../../io/node/crypto/secrets.ts';
 import type { Entry } from '../../paxos/entry.ts';
+import { testCrc } from '../../paxos/testing/chain.ts';
 import { EventLoopTurn } from '../../replica/turn.ts';
 import { chainHash, GENESIS_HASH } from '../../storage/log/record.ts';
 import { peerTime } from '../transport/peer-timeouts.test-helper.ts';
 import { GossipDriver } from './driver.ts';
+import type { DeliveredEntry } from './entries.ts';
 
 const PORT = 3888;
 const checksums = new NodeChecksums();
@@ -29,7 +31,7 @@ export function logOf(count: number): Entry[] {
   for (let slot = 1; slot <= count; slot++) {
     const body = new Uint8Array([slot]);
     hash = chain(hash, slot, 1, 0, 1, body);
-    log.push({ slot, round: 1, replica: 1, kind: 0, body, hash });
+    log.push({ slot, round: 1, replica: 1, kind: 0, body, crc: testCrc(body), hash });
   }
   return log;
 }
@@ -53,7 +55,7 @@ export class Machine {
   readonly name: string;
   readonly host: SimHost;
   readonly options: MachineOptions;
-  readonly delivered: Entry[] = [];
+  readonly delivered: DeliveredEntry[] = [];
   readonly afters: number[] = [];
   readonly fetches: string[] = [];
   readonly changes: MemberChange[] = [];

@@ -2,6 +2,7 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { NodeChecksums } from '../../io/node/checksums.ts';
 import type { Entry } from '../../paxos/entry.ts';
+import { testCrc } from '../../paxos/testing/chain.ts';
 import { chainHash, GENESIS_HASH } from '../../storage/log/record.ts';
 import { fromCarried, hasValidHash, toCarried } from './entries.ts';
 
@@ -19,6 +20,7 @@ const entries: fc.Arbitrary<Entry> = fc
     const { slot, round, kind, replica, body } = entry;
     return {
       ...entry,
+      crc: testCrc(body),
       hash: new Uint8Array(chain(GENESIS_HASH, slot, round, kind, replica, body)),
     };
   });
@@ -28,7 +30,9 @@ describe('an entry that gossip carries', () => {
     fc.assert(
       fc.property(entries, (entry) => {
         const carried = toCarried(entry, GENESIS_HASH);
-        expect(fromCarried(carried)).toEqual(entry);
+        // The receiver computes the CRC itself.
+        const { crc: _, ...sent } = entry;
+        expect(fromCarried(carried)).toEqual(sent);
         expect(hasValidHash(chain, carried)).toBe(true);
       }),
     );
@@ -50,7 +54,10 @@ describe('an entry that gossip carries', () => {
   it('shares no memory with the original, whose buffer a leader reuses', () => {
     const body = new Uint8Array([1, 2, 3]);
     const hash = chain(GENESIS_HASH, 1, 1, 0, 1, body);
-    const carried = toCarried({ slot: 1, round: 1, replica: 1, kind: 0, body, hash }, GENESIS_HASH);
+    const carried = toCarried(
+      { slot: 1, round: 1, replica: 1, kind: 0, body, crc: testCrc(body), hash },
+      GENESIS_HASH,
+    );
     body.fill(9);
     hash.fill(9);
     expect(hasValidHash(chain, carried)).toBe(true);

@@ -4,6 +4,7 @@ import { silentLogger } from '../../io/logger.ts';
 import { SimClock } from '../../io/memory/clock.ts';
 import { type Ballot, NO_BALLOT } from '../../paxos/ballot.ts';
 import type { Entry, Unchained } from '../../paxos/entry.ts';
+import { testCrc } from '../../paxos/testing/chain.ts';
 import type { DigestCheck } from '../../replica/digests/digest-check.ts';
 import type { StateDigest } from '../../replica/digests/digest-votes.ts';
 import { areSubmittable } from '../../replica/pipeline/proposal-queue.ts';
@@ -25,7 +26,15 @@ export const CLUSTER: Uint8Array = new Uint8Array(16).fill(9);
 
 export function testEntry(slot: number): Entry {
   const body = new Uint8Array(4).fill(slot);
-  return { slot, round: 1, replica: 1, kind: 0, body, hash: new Uint8Array(32).fill(slot) };
+  return {
+    slot,
+    round: 1,
+    replica: 1,
+    kind: 0,
+    body,
+    crc: testCrc(body),
+    hash: new Uint8Array(32).fill(slot),
+  };
 }
 
 /** The parts of a voter that observers interact with. */

@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { OBSERVER_TAIL_BYTES, OBSERVER_TAIL_SLOTS } from '../../base/limits.ts';
 import type { Entry } from '../../paxos/entry.ts';
+import { testCrc } from '../../paxos/testing/chain.ts';
 import { ObserverLogTail } from './tail.ts';
 
 const ANCHOR = { slot: 10, hash: hashOf(10) };
@@ -11,7 +12,7 @@ function hashOf(slot: number): Uint8Array {
 
 function entry(slot: number, bytes = 8): Entry {
   const body = new Uint8Array(bytes).fill(slot & 0xff);
-  return { slot, round: 1, replica: 1, kind: 0, body, hash: hashOf(slot) };
+  return { slot, round: 1, replica: 1, kind: 0, body, crc: testCrc(body), hash: hashOf(slot) };
 }
 
 function slotsOf(tail: ObserverLogTail, slot: number, bytesMax = 1_000): number[] | undefined {

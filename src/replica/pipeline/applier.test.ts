@@ -3,6 +3,7 @@ import { Writer } from '../../base/writer.ts';
 import { SimClock } from '../../io/memory/clock.ts';
 import { beginStopSign } from '../../paxos/configuration.ts';
 import { type Entry, EntryKind } from '../../paxos/entry.ts';
+import { testCrc } from '../../paxos/testing/chain.ts';
 import { singleNodeOptions } from '../../paxos/testing/single-node.ts';
 import { CommandKind } from '../../state/command.ts';
 import { LEVEL_SUPPORTED } from '../../state/ensemble.ts';
@@ -19,7 +20,8 @@ function entry(slot: number, first: number, count: number, kind: number = EntryK
   for (let i = 0; i < count; i++) {
     writer.buffer(encodeCommand({ kind: CommandKind.mark, high: 1, sequence: first + i }));
   }
-  return { slot, round: 1, replica: 1, kind, body: writer.written(), hash: new Uint8Array(32) };
+  const body = writer.written();
+  return { slot, round: 1, replica: 1, kind, body, crc: testCrc(body), hash: new Uint8Array(32) };
 }
 
 class Bench {

@@ -2,6 +2,7 @@ import { describe, expect, it } from 'vitest';
 import type { Entry } from '../../paxos/entry.ts';
 import type { HardState } from '../../paxos/hard-state.ts';
 import type { DiskWrite } from '../../paxos/output.ts';
+import { testCrc } from '../../paxos/testing/chain.ts';
 import { singleNodeOptions } from '../../paxos/testing/single-node.ts';
 import { DiskWriteQueue } from './writes.ts';
 
@@ -11,7 +12,15 @@ const STATE: HardState = singleNodeOptions(() => new Uint8Array(32)).state;
 
 function entry(slot: number, bytes = 10): Entry {
   const body = new Uint8Array(bytes);
-  return { slot, round: 1, replica: 1, kind: 0, body, hash: new Uint8Array(32) };
+  return {
+    slot,
+    round: 1,
+    replica: 1,
+    kind: 0,
+    body,
+    crc: testCrc(body),
+    hash: new Uint8Array(32),
+  };
 }
 
 function append(slot: number, decided = 0): DiskWrite {

@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { testCrc } from '../../paxos/testing/chain.ts';
 import { DecidedLog } from '../decided.ts';
 import { checkConvergence } from './convergence.ts';
 
@@ -10,7 +11,12 @@ function logOf(times: readonly number[]): DecidedLog {
 
 function decide(log: DecidedLog, server: number, slot: number, atUs: number): void {
   const hash = new Uint8Array(32).fill(slot);
-  log.decided(server, { slot, round: 1, replica: 1, kind: 0, body: new Uint8Array(0), hash }, atUs);
+  const body = new Uint8Array(0);
+  log.decided(
+    server,
+    { slot, round: 1, replica: 1, kind: 0, body, crc: testCrc(body), hash },
+    atUs,
+  );
 }
 
 describe('replicas at the end of a run', () => {

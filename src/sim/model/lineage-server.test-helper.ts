@@ -14,6 +14,7 @@ import { SimDisk } from '../../io/memory/disk.ts';
 import type { Peer } from '../../io/network.ts';
 import { NodeChecksums } from '../../io/node/checksums.ts';
 import { type Entry, EntryKind } from '../../paxos/entry.ts';
+import { testCrc } from '../../paxos/testing/chain.ts';
 import { Op } from '../../protocol/constants.ts';
 import type { NamedServer } from '../../protocol/ensemble-text.ts';
 import { parseServerLine } from '../../protocol/server-line.ts';
@@ -183,5 +184,5 @@ function withGetters(fields: object, getters: Record<string, () => unknown>): ob
 }
 
 function entryAt(slot: number, kind: number, body: Uint8Array): Entry {
-  return { slot, ...BALLOT, kind, body, hash: new Uint8Array(32).fill(slot) };
+  return { slot, ...BALLOT, kind, body, crc: testCrc(body), hash: new Uint8Array(32).fill(slot) };
 }
