@@ -1,7 +1,7 @@
 /** A znode's data and ACL versions are 32-bit counters, which are negative after 2^31 writes. */
 export const VERSION_MIN: number = -(2 ** 31);
 export const VERSION_MAX: number = 2 ** 31 - 1;
-/** Matches every version in a request. A znode from an import or an old server can also have it. */
+/** Matches every version in a request. A znode can have it from an import or below level 5. */
 export const ANY_VERSION = -1;
 
 /** Two versions that are this close across 0 are taken to be before and after a full cycle. */

@@ -9,7 +9,7 @@ const RETRY_MS = 1_000;
 /**
  * ZooKeeper 3.6 to 3.8 keep one watch mode per connection and path, so a call that sets or removes
  * a watch also ends a persistent or recursive watch there. This sets the widest watch again right
- * after such a call; its events also serve the narrower ones. Newer servers ignore the repetition.
+ * after such a call; its events also serve the narrower ones. Other servers ignore the repetition.
  */
 export function restoreWidestWatch(driver: SessionDriver, call: Call): void {
   if (!call.isSettled) setAgain(driver, call.path, call);

@@ -12,7 +12,7 @@ import type { PeerIo } from './transport/listener.ts';
 import { PeerRpcClient, type RpcRequest } from './transport/peer-rpc-client.ts';
 import type { PeerAddress } from './transport/peers.ts';
 
-/** Released versions answer these questions. */
+/** Every version since 0.2.0 answers these questions, so their formats must stay compatible. */
 interface Replies {
   readonly bootstrap: BootstrapNote;
   readonly joining: FoundEnsemble;

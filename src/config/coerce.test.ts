@@ -57,7 +57,7 @@ it.each(['reconfigEnabled=yes', 'tickTime=0', 'peerType=voter', 'quoll.purge=no'
 it.each([
   ['localSessionsEnabled', 'yes'],
   ['electionPortBindRetry', '-1'],
-])('only warns of the option %s=%s, which released versions ignore', (key, text) => {
+])('only warns of the option %s=%s, which versions up to 0.6.0 ignore', (key, text) => {
   const { config, problems } = load({ flags: [{ flag: 'options', key, text }] });
   expect(problems).toContainEqual(expect.objectContaining({ key, severity: 'warning' }));
   expect(config).not.toBeNull();

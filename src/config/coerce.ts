@@ -9,7 +9,10 @@ export interface Coerced {
   readonly isSynonym: boolean;
 }
 
-/** Earlier versions start with any value of these keys, from any source. */
+/**
+ * A server must start with any value of these keys, from any source, because a release ignores
+ * them: the first key up to version 0.7.0, and the others up to 0.6.0.
+ */
 export const LENIENT_KEYS: ReadonlySet<string> = new Set([
   'autopurge.purgeInterval',
   'electionPortBindRetry',

@@ -22,8 +22,8 @@ export function localAccessPath(dataDir: string): string {
 }
 
 /**
- * The token ends in the server's `fingerprint`. Older commands reject a third line in the file, and
- * a separate file would be stale after a start of an older server.
+ * The token ends in the server's `fingerprint`. Commands up to version 0.6.0 reject a third line in
+ * the file, and a separate file would be stale after a start of a server of such a version.
  */
 export function generateToken(secrets: Secrets, fingerprint: readonly string[] = []): string {
   const hex = (byte: number): string => byte.toString(16).padStart(2, '0');

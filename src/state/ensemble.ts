@@ -44,7 +44,7 @@ export const Level = {
 
 /** The log needs a feature level or an operation that this version does not support. */
 export class FeatureLevelError extends Error {
-  /** Programs that embed a released server may compare this name. */
+  /** The name of this class up to version 0.5.0. Programs that embed a server may compare it. */
   override readonly name = 'BehaviourLevelError';
 
   constructor(reason: string) {

@@ -44,7 +44,7 @@ describe('feature levels', () => {
     expect(send).toThrow('a write with the unknown opcode 509');
   });
 
-  it('an unknown write is an error at the levels of earlier releases', () => {
+  it('an unknown write is an error at the levels of version 0.1.0', () => {
     expect(start(2).client.send({ opcode: 509, path: '/a' }).error).toBe(Err.marshallingError);
   });
 

@@ -174,7 +174,7 @@ class ContinuousCopy {
     const { from, to, reading } = this;
     const { overwrite = false } = this.options;
     await this.source.open().catch((error: unknown) => {
-      // An older server closes the connection on the request.
+      // ZooKeeper before 3.6 closes the connection on the request.
       const isOld =
         error instanceof ConnectionLossError ||
         (error instanceof ZooKeeperError && error.code === Err.unimplemented);

@@ -158,8 +158,8 @@ export class PeerAddressBook {
 
   /**
    * A connected member that dials the addresses of the same membership shows that this server is
-   * part of that ensemble: it has called, or the files name it. Released versions (null) dial
-   * whatever their log has.
+   * part of that ensemble: it has called, or the files name it. Version 0.1.0 reports no
+   * membership (null), and dials whatever its log has.
    */
   vouchedBy(trustedMembership: number | null): void {
     const own = this.checksum();

@@ -392,7 +392,7 @@ export class PeerAdmission implements AdmissionGate {
     return true;
   }
 
-  /** A released version does not say whether it has restarted, so each connection is a new one. */
+  /** Version 0.1.0 does not say whether it has restarted, so each connection is a new one. */
   private callerFor(hello: Greeting): Caller {
     const known = this.callers.get(hello.serverId);
     const isNamed = known !== undefined && hello.process !== undefined;

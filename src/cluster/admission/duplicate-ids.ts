@@ -15,7 +15,7 @@ interface Sender {
   readonly process?: Uint8Array | undefined;
 }
 
-/** All processes of released versions have the same name. */
+/** Version 0.1.0 sends no process id, so all its processes have the same name. */
 export function processName({ process }: Sender): string {
   return process === undefined ? 'released' : hexOf(process);
 }

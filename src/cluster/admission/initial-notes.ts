@@ -13,11 +13,11 @@ export interface StartFacts {
   readonly files: readonly NamedServer[];
   readonly logged: readonly NamedServer[];
   /**
-   * For the directory of a released version, which has no notes: its membership has changed since
+   * For a directory of version 0.1.0, which has no notes: its membership has changed since
    * the bootstrap, and its server lines have not controlled that.
    */
   readonly wasReconfigured: boolean;
-  /** The released version ran with the same server lines. */
+  /** Version 0.1.0 ran with the same server lines. */
   readonly hasSameLines: boolean;
 }
 

@@ -112,7 +112,7 @@ describe('the notes at a start', () => {
     expect(used.current).toEqual(hosts.map((host) => `${host}:2888`));
   });
 
-  it("take a released version's unchanged lines for trusted, and its missing voters for removed", () => {
+  it('take the unchanged lines of 0.1.0 for trusted, and its missing voters for removed', () => {
     const released = { ...facts, hasSameLines: true, wasReconfigured: true };
     const notes = initialNotes(null, checksums, released);
     expect(notes).toMatchObject({ trustsLog: true, knownVoters: [1, 2, 3] });

@@ -6,7 +6,7 @@ import type { Candidacy } from '../leadership/candidacy.ts';
 import { takeBallot } from '../transport/fields.ts';
 import { putUsed, takeUsed, type UsedAddresses } from './used-addresses.ts';
 
-/** What a member appends to each keepalive. Released versions send none. */
+/** What a member appends to each keepalive. Version 0.1.0 sends none. */
 export interface PeerReport {
   /** The sender counts the receiver's votes. */
   readonly countsReceiver: boolean;

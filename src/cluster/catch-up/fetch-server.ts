@@ -217,8 +217,8 @@ class FetchRequestHandler implements FrameHandler {
   }
 
   /**
-   * An older version would drop a whole frame that has a tagged batch, and ask again for ever. The
-   * entries before that batch raise the feature level, so it exits and asks for an upgrade.
+   * A version up to 0.7.0 would drop a whole frame that has a tagged batch, and ask again for ever.
+   * The entries before that batch raise the feature level, so it exits and asks for an upgrade.
    */
   private verifiable(entries: Entry[]): Entry[] {
     const tagged = entries.findIndex(({ kind }) => kind === EntryKind.taggedBatch);

@@ -26,7 +26,7 @@ export class FeatureLevelLimit {
     this.untilMs.set(level, nowMs + this.io.timeouts.configured.observerReconnectMs);
   }
 
-  /** Call it repeatedly while an observer of an older version is connected. */
+  /** Call it repeatedly while an observer that supports only this feature level is connected. */
   holdFor(level: number, from: string): void {
     this.hold(level);
     const { logger, nowMs } = this.io;

@@ -204,7 +204,10 @@ export class ObserverLink implements FrameHandler, RelayedObserver {
     this.writeProgress(slot, isWaitedFor);
   }
 
-  /** Repeats the last progress frame, because released observers close the link on a new type. */
+  /**
+   * Repeats the last progress frame. The flag has no frame of its own, because observers up to
+   * version 0.3.0, which do not know it, close the link on an unknown type.
+   */
   private reportDisks(): void {
     if (this.isQuorumFull === this.options.isQuorumFull()) return;
     this.isQuorumFull = !this.isQuorumFull;

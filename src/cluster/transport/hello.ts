@@ -73,7 +73,7 @@ export interface Hello {
   readonly serverLines?: Uint8Array | undefined;
   /**
    * The id of the sender's process. Random at each start, so it tells copies of one replica apart.
-   * Released versions send none.
+   * Version 0.1.0 sends none.
    */
   readonly process?: Uint8Array | undefined;
   /** The sender handles session frames on this connection. Needs `process`. Not up to 0.4.0. */

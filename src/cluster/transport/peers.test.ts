@@ -364,7 +364,7 @@ it('a peer that offers no return path gets only the frames that it knows', async
 
 it.each([
   ['a current peer', undefined, true],
-  ['an earlier version', 1, false],
+  ['version 0.1.0', 1, false],
 ])('with %s, both ends agree on whether to pack reports', async (_, level, isPacked) => {
   const { one, two, poll } = await pair('no encryption', level);
   // Only the packed encoding sorts the touches.

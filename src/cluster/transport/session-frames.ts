@@ -21,7 +21,7 @@ export function isCurrentVersion({ level = LEVEL_SUPPORTED }: PeerIo): boolean {
   return level >= LEVEL_SUPPORTED;
 }
 
-/** Call after the welcome. A released peer makes no offer, and so gets no unknown frame. */
+/** Call after the welcome. Versions up to 0.7.0 make no offer, and so get no unknown frame. */
 export function acceptPackedReports(io: PeerIo, hello: Hello, frames: FrameStream): void {
   if (hello.offersPackedReports !== true || !isCurrentVersion(io)) return;
   frames.packsReports = true;

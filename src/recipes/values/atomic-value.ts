@@ -48,7 +48,10 @@ export class AtomicValue<T> {
   protected readonly codec: RecipeCodec<T>;
   private readonly makeInitial: () => T;
   private readonly options: ValueOptions;
-  /** The last read found a znode at version -1. Older servers reach it after 2^32 - 1 writes. */
+  /**
+   * The last read found a znode at version -1. ZooKeeper, and Quoll below feature level 5 (version
+   * 0.4.0), may reach it after 2^32 - 1 writes.
+   */
   private isAtAnyVersion = false;
 
   /** The value is `initial` while the znode does not exist. */

@@ -210,7 +210,8 @@ export class MemberAdmission {
 
   isForeignTo(addresses: readonly string[] | null): boolean {
     const { serverId, peerNotes } = this.options.role;
-    // A released version names none. After a move, its vote for the first entry may need a fetch.
+    // Versions up to 0.2.0 name no addresses. After a move, their vote for the first entry may need
+    // a fetch.
     if (addresses === null && this.running?.replica.paxos.status.leaderId === serverId)
       return false;
     return this.addressBook.isForeign(

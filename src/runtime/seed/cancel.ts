@@ -106,7 +106,7 @@ export async function cancelTakeOver(
       const what = 'Quoll is still running on this directory';
       throw unusable(dataDir, what, 'Stop it, and disable its automatic restart');
     });
-    // An observer completes its fence before it has data. Older releases leave the marker behind.
+    // An observer completes its fence before it has data. Version 0.1.0 leaves the marker behind.
     const isComplete = (await readFence(disk, dataLogDir)) === 'complete';
     if (isComplete && (await isFormatted(disk, own))) throw mayHaveServed(dataDir);
     beforeWrite?.();

@@ -93,7 +93,7 @@ function replyJson({ replies }: Caller, xid: number, zxid: number, value: object
 
 /**
  * Whether a setPolicy has fields of a later feature level. It must then stay out of the log, which
- * servers of an earlier version read. Does not move the reader.
+ * servers without that level read: for level 5, those up to 0.3.0. Does not move the reader.
  */
 export function exceedsLevel(body: Reader, level: number): boolean {
   const { at } = body;

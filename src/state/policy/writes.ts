@@ -27,7 +27,7 @@ export function setPolicy(c: ApplyContext, body: Reader): number {
   if (version !== ANY_VERSION && version !== (policy.value?.version ?? 0)) return Err.badVersion;
   try {
     const next = encoded === null ? null : new Policy(c.zxid, Uint8Array.from(encoded));
-    // An earlier version cannot decode it, and gives the same error.
+    // Versions up to 0.3.0 cannot decode it, and give the same error.
     if (next !== null && levelOfPolicy(next.document) > level) return Err.badArguments;
     policy.set(next);
   } catch (error) {

@@ -18,7 +18,7 @@ import { TAGGED_SEGMENT_VERSION } from './segment-file.ts';
 
 const TAGGED_BODY = new Uint8Array(1_500).fill(7);
 
-/** The files with a tagged record that an older version would take for corrupt. */
+/** The files with a tagged record that versions up to 0.7.0 would take for corrupt. */
 function unmarkedFiles(disk: SimDisk): string[] {
   return disk.paths().filter((path) => {
     const bytes = disk.contentOf(path);

@@ -67,7 +67,7 @@ export interface SuperblockContent {
   /** The only reason for `isCorrupt` is that the whole log was absent at a start. */
   readonly isLogAbsent: boolean;
   readonly logStart: LogStart;
-  /** The highest generation given to a substitute log. Older versions reset it to 0. */
+  /** The highest generation given to a substitute log. The first build of 0.1.0 resets it to 0. */
   readonly logGeneration: number;
   /** The slot of a snapshot that replaces the whole log once it has its final name; 0 if none. */
   readonly installSlot: number;

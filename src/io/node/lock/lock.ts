@@ -79,7 +79,8 @@ async function makeClaims(
     return lease;
   }
   lease ??= await makeLease();
-  // Only for older versions, which know no leases. A process with the same pid may have left it.
+  // Only for the first build of 0.1.0, which knows no leases. A process with the same pid may have
+  // left it.
   const plain = `lock-${process.pid}-${await startTime(process.pid)}-${host.boot}`;
   await writeFile(`${directory}/${plain}`, '', { flag: 'wx', mode: 0o600 }).then(
     () => own.set(plain, { release: () => rm(`${directory}/${plain}`, { force: true }) }),
@@ -129,7 +130,7 @@ async function refuseLiveClaim(
     : !hasLease && boot === host.boot && processExists(pid) && number === (await startTime(pid));
   if (isAlive) throw locked(directory, `${pid}`);
   if (hasLease || !host.mayBeShared || boot === host.boot) return;
-  // From an older version, or from the host that exports the file system.
+  // From the first build of 0.1.0, or from the host that exports the file system.
   const message = `${directory} may be in use by process ${pid} of another host. If that process has stopped, remove ${directory}/${name}.`;
   throw new DiskError('ELOCKED', directory, message);
 }

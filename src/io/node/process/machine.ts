@@ -25,7 +25,7 @@ function checkSize(stats: Stats): void {
     throw new Error(`longer than ${CONFIG_FILE_BYTES_MAX} bytes`);
 }
 
-/** Older versions decoded Latin-1 as UTF-8, and may have stored their data under that name. */
+/** The first build of 0.1.0 decoded Latin-1 as UTF-8, and may have stored data under that name. */
 function namesLossyDirectory(text: string): boolean {
   const lines = [...text.matchAll(/^[ \t]*data(?:Log)?Dir[ \t=:]+(.*)$/gm)];
   return lines.some(([, path = '']) => path.includes('\uFFFD') && existsSync(path.trim()));

@@ -26,7 +26,7 @@ export interface Row {
   readonly countsForQuorum: boolean;
   /** Handshakes are accepted but do not complete, so the server is not ready. */
   readonly delaysSessions?: boolean;
-  /** The code in `quoll status --json`, where a released one differs from the reason's. */
+  /** The code in `quoll status --json`, if it differs from the reason's. Scripts rely on it. */
   readonly finding?: string;
   /** Set if nothing else logs it. The server then logs when it begins and ends. */
   readonly isLogged?: boolean;
