@@ -3,8 +3,8 @@ import {
   JUTE_MAXBUFFER_MAX,
   TREE_BYTES_MAX,
 } from '../base/limits.ts';
+import { FOUR_LETTER_WORDS, NAMED_ONLY_WORDS } from '../protocol/four-letter-words.ts';
 import { type Derivation, noteDerived, report } from './derivation.ts';
-import { FOUR_LETTER_WORDS, NAMED_ONLY_WORDS } from './four-letter-words.ts';
 import type { OwnServer } from './own-server.ts';
 import type { ServerConfig } from './server-config.ts';
 

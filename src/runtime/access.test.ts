@@ -1,11 +1,11 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { Reader } from '../base/reader.ts';
-import { FOUR_LETTER_WORDS } from '../config/four-letter-words.ts';
 import { configOf } from '../config/load.test-helper.ts';
 import { type Client, connect } from '../entry/client.ts';
 import { encodeRecord } from '../protocol/codec.ts';
 import { CreateMode, Err, Op } from '../protocol/constants.ts';
+import { FOUR_LETTER_WORDS } from '../protocol/four-letter-words.ts';
 import { decodeMultiReply, encodeMultiRequest, type MultiOp } from '../protocol/multi.ts';
 import { operations } from '../protocol/operations.ts';
 import type { RecordName } from '../protocol/records.ts';

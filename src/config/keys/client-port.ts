@@ -3,7 +3,7 @@ import {
   JUTE_MAXBUFFER_DEFAULT,
   JUTE_MAXBUFFER_MAX,
 } from '../../base/limits.ts';
-import { FOUR_LETTER_WORDS } from '../four-letter-words.ts';
+import { FOUR_LETTER_WORDS } from '../../protocol/four-letter-words.ts';
 import {
   accepted,
   boolean,
