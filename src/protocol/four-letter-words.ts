@@ -1,5 +1,8 @@
-/** Every four-letter word that a whitelist may name. */
-export const FOUR_LETTER_WORDS: readonly string[] = [
+/**
+ * Every four-letter word. A whitelist may name exactly these, and the compiler requires a row in
+ * `security/access.ts` and an answer in `admin/four-letter/words.ts` for each.
+ */
+export const FOUR_LETTER_WORDS = [
   'apiv',
   'conf',
   'cons',
@@ -26,10 +29,16 @@ export const FOUR_LETTER_WORDS: readonly string[] = [
   'wchp',
   'wchs',
   'ydld',
-];
+] as const;
+
+export type FourLetterWord = (typeof FOUR_LETTER_WORDS)[number];
+
+export function isFourLetterWord(text: string): text is FourLetterWord {
+  return FOUR_LETTER_WORDS.includes(text as FourLetterWord);
+}
 
 /**
  * Words that `*` does not enable. Many sites have `*` for monitoring, and with these, anyone who
  * reaches the client port could move the leadership or start snapshots without end.
  */
-export const NAMED_ONLY_WORDS: readonly string[] = ['csnp', 'rqld', 'ydld'];
+export const NAMED_ONLY_WORDS: readonly FourLetterWord[] = ['csnp', 'rqld', 'ydld'];

@@ -1,3 +1,4 @@
+import type { FourLetterWord } from '../protocol/four-letter-words.ts';
 import { type RequestName, TRAITS } from '../protocol/traits.ts';
 
 /** Who may use an entry point of the server. */
@@ -22,7 +23,7 @@ interface AccessTable {
   readonly route: Readonly<Record<string, AccessRequirement>>;
   /** AdminServer commands. The whitelist applies unless the AdminServer is configured. */
   readonly command: Readonly<Record<string, AccessRequirement>>;
-  readonly word: Readonly<Record<string, AccessRequirement>>;
+  readonly word: Readonly<Record<FourLetterWord, AccessRequirement>>;
 }
 
 /** Every entry point. One without a row is denied, even if it has a handler. */
@@ -137,7 +138,12 @@ export const ACCESS: AccessTable = {
 };
 
 /** They list the paths or sessions of every tenant, so they need read access to every path. */
-export const WORDS_OF_ALL_TENANTS: ReadonlySet<string> = new Set(['cons', 'dump', 'wchc', 'wchp']);
+export const WORDS_OF_ALL_TENANTS: ReadonlySet<FourLetterWord> = new Set([
+  'cons',
+  'dump',
+  'wchc',
+  'wchp',
+]);
 
 export function accessOf(surface: keyof AccessTable, name: string): AccessRequirement {
   const rows: Readonly<Record<string, AccessRequirement>> = ACCESS[surface];

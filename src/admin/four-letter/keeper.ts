@@ -3,10 +3,11 @@ import { hasFeature } from '../../server/keeper/features.ts';
 import type { Services } from '../../server/services.ts';
 import type { ServerStatus } from '../status.ts';
 
+type KeeperWord = 'ftfl' | 'apiv' | 'lgif' | 'csnp' | 'rqld' | 'ydld';
 type Answer = (status: ServerStatus, connection: { readonly context: Services }) => string;
 
 /** The words of ClickHouse Keeper, with the replies that its operators' scripts expect. */
-export const KEEPER_ANSWERS: Readonly<Record<string, Answer>> = {
+export const KEEPER_ANSWERS: Readonly<Record<KeeperWord, Answer>> = {
   ftfl: (_, { context }) => featureFlagsText(context),
   apiv: (_, { context }) => String(context.limits.keeperExtensions ? KEEPER_API_VERSION : 0),
   lgif: (status, { context }) => logInfoText(status, context),

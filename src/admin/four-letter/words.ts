@@ -1,3 +1,8 @@
+import {
+  FOUR_LETTER_WORDS,
+  type FourLetterWord,
+  isFourLetterWord,
+} from '../../protocol/four-letter-words.ts';
 import { ACCESS, WORDS_OF_ALL_TENANTS } from '../../security/access.ts';
 import type { WordResponse } from '../../server/accept/handshake.ts';
 import type { Connection } from '../../server/connection.ts';
@@ -31,8 +36,12 @@ export interface FourLetterWords {
 
 type Answer = (status: ServerStatus, connection: Connection) => string | WordResponse;
 type ProcessAnswer = (status: ServerStatus, traceMask: bigint) => string;
+type ByWord<T> = Readonly<Partial<Record<FourLetterWord, T>>>;
+type TraceWord = 'gtmk' | 'stmk';
+/** All other words need a replica, so the compiler asks here for the answer to a new word. */
+type ReplicaWord = Exclude<FourLetterWord, keyof typeof PROCESS_ANSWERS | TraceWord>;
 
-const ANSWERS: Readonly<Record<string, Answer>> = {
+const ANSWERS: ByWord<Answer> = {
   srvr: serverText,
   stat: statusText,
   cons: (_, connection) => connectionLines(connection, false),
@@ -47,16 +56,17 @@ const ANSWERS: Readonly<Record<string, Answer>> = {
   hash: (_, { context }) => digestsText(context),
   mntr: (status, { context, tenant }) => monitorText(status, context, undefined, tenant),
   ...KEEPER_ANSWERS,
-};
+} satisfies Record<ReplicaWord, Answer>;
 
 /** These need neither a leader nor a replica. */
-const PROCESS_ANSWERS: Readonly<Record<string, ProcessAnswer>> = {
+const PROCESS_ANSWERS = {
   ruok: () => 'imok',
   isro: readOnlyText,
   envi: environmentText,
   hlth: healthText,
   mbrs: membersText,
-};
+} satisfies ByWord<ProcessAnswer>;
+
 export const NOT_SERVING = 'This ZooKeeper instance is not currently serving requests';
 export const NEEDS_READ_ACCESS = 'the tenant of this address may not read every path';
 /** What telnet sends for an interrupt: IAC IP IAC DM. It ends the connection. */
@@ -67,16 +77,14 @@ export const TRACE_MASK_DEFAULT = 306n;
 /** The answers of one server. */
 export function createFourLetterWords(status: ServerStatus): FourLetterWords {
   const enabled = new Set(
-    Object.entries(ACCESS.word)
-      .filter(
-        ([word, access]) =>
-          access === 'open' || (access === 'whitelist' && status.whitelist.includes(word)),
-      )
-      .map(([word]) => word),
+    FOUR_LETTER_WORDS.filter((word) => {
+      const access = ACCESS.word[word];
+      return access === 'open' || (access === 'whitelist' && status.whitelist.includes(word));
+    }),
   );
-  const always = { ...PROCESS_ANSWERS, ...traceAnswers() };
+  const always: ByWord<ProcessAnswer> = { ...PROCESS_ANSWERS, ...traceAnswers() };
   const answer = (
-    word: string,
+    word: FourLetterWord,
     connection: Connection | null,
     traceMask = 0n,
   ): string | WordResponse => {
@@ -96,7 +104,7 @@ export function createFourLetterWords(status: ServerStatus): FourLetterWords {
   };
   const reply = (word: string, connection: Connection | null, traceMask?: bigint) => {
     if (word === TELNET_CLOSE) return '';
-    if (!Object.hasOwn(ANSWERS, word) && !Object.hasOwn(always, word)) return null;
+    if (!isFourLetterWord(word)) return null;
     if (word === 'stmk' && traceMask === undefined && enabled.has(word)) return undefined;
     if (connection === null) return answer(word, null, traceMask);
     const { traffic, context } = connection;
@@ -123,7 +131,7 @@ function countSent({ traffic, context }: Connection): void {
 }
 
 /** The trace mask is stored and reported, but has no effect. */
-function traceAnswers(): Readonly<Record<string, ProcessAnswer>> {
+function traceAnswers(): Readonly<Record<TraceWord, ProcessAnswer>> {
   let kept = TRACE_MASK_DEFAULT;
   return {
     gtmk: () => `${kept}`,

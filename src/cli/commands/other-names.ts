@@ -1,7 +1,7 @@
 /** Advice for the command names that users know from zkCli, zkServer.sh and similar tools. */
 
 import type { Command } from 'commander';
-import { FOUR_LETTER_WORDS } from '../../protocol/four-letter-words.ts';
+import { isFourLetterWord } from '../../protocol/four-letter-words.ts';
 import { COMMAND_NAMES } from '../shell/shell.ts';
 
 const STOP =
@@ -44,6 +44,6 @@ function adviceFor(name: string): string | undefined {
   if (row !== undefined) return row[1];
   if (COMMAND_NAMES.includes(name)) return `It is a command of "quoll shell"`;
   // `conf` is more likely short for `config`, which commander suggests.
-  if (FOUR_LETTER_WORDS.includes(name) && name !== 'conf') return `Did you mean 4lw ${name}?`;
+  if (isFourLetterWord(name) && name !== 'conf') return `Did you mean 4lw ${name}?`;
   return undefined;
 }
