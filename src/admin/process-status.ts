@@ -7,6 +7,7 @@ import type { Clock } from '../io/clock.ts';
 import { type Logger, silentLogger } from '../io/logger.ts';
 import type { LoopLoad } from '../io/loop-load.ts';
 import type { Stream } from '../io/network.ts';
+import { checksIn } from '../io/schedule.ts';
 import { startTask } from '../io/scheduler.ts';
 import type { Replica } from '../replica/replica.ts';
 import type { Snapshotter } from '../replica/snapshotter.ts';
@@ -53,8 +54,8 @@ import {
   versionText,
 } from './status.ts';
 
-/** An idle server adds up the sizes of its files once a minute. */
-const IDLE_SAMPLES_PER_LISTING = 12;
+/** An idle server adds up the sizes of its files only this often. */
+const IDLE_SAMPLES_PER_LISTING = checksIn('statusSample', 60_000);
 
 /** Bytes below a directory, sampled beside the loop. */
 export interface MeasuredDirectory {

@@ -1,5 +1,6 @@
 import { BULK_BYTES_PER_TURN } from '../base/limits.ts';
 import type { Clock } from '../io/clock.ts';
+import { checksIn } from '../io/schedule.ts';
 import { startTask } from '../io/scheduler.ts';
 import { PositionErr, type StreamPosition } from '../protocol/changes.ts';
 import { Err } from '../protocol/constants.ts';
@@ -16,7 +17,7 @@ import {
 import { SubscriptionIndex } from './subscription-index.ts';
 import { ResumableTreeWalk } from './walk.ts';
 
-const PROGRESS_EVERY_CHECKS = 25;
+const PROGRESS_EVERY_CHECKS = checksIn('changeSubscriptions', 5_000);
 /** Progress is also reported when this share of the history has been overwritten. */
 const PROGRESS_SHARE = 1 / 8;
 /** Within one turn, new records are matched before they take this share of the history. */

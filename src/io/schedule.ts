@@ -85,3 +85,11 @@ export type TaskName = keyof typeof TABLE;
 
 /** All periodic work of a server, grouped by the state in which it runs. */
 export const SCHEDULE: Readonly<Record<TaskName, ScheduleEntry>> = TABLE;
+
+/**
+ * How many runs of a task take `durationMs` at its normal period. Code counts runs instead of
+ * reading the clock where a stall of the process must not count as waiting time.
+ */
+export function checksIn(task: TaskName, durationMs: number): number {
+  return Math.ceil(durationMs / SCHEDULE[task].periodMs);
+}

@@ -11,7 +11,7 @@ import type { Ciphers } from '../../io/ciphers.ts';
 import { type Clock, sleep } from '../../io/clock.ts';
 import type { DatagramSocket, Datagrams } from '../../io/datagrams.ts';
 import type { Peer } from '../../io/network.ts';
-import { SCHEDULE } from '../../io/schedule.ts';
+import { checksIn, SCHEDULE } from '../../io/schedule.ts';
 import { type PeriodicTask, schedulerOf } from '../../io/scheduler.ts';
 import type { Secrets } from '../../io/secrets.ts';
 import type { ChainHash, Entry } from '../../paxos/entry.ts';
@@ -28,7 +28,7 @@ export const GOSSIP_TICK_MS: number = SCHEDULE.gossip.periodMs;
 /** How many ephemeral ports to try. */
 const PORT_ATTEMPTS = 8;
 /** The longest wait for the leave announcement to spread. */
-const LEAVE_TICKS_MAX = 20;
+const LEAVE_TICKS_MAX = checksIn('gossip', 1_000);
 
 /** Where the incarnation is kept. */
 export interface Incarnations {

@@ -3,7 +3,7 @@ import { Backoff } from '../../base/backoff.ts';
 import { sameBytes } from '../../base/bytes.ts';
 import type { Reader } from '../../base/reader.ts';
 import type { Clock } from '../../io/clock.ts';
-import { SCHEDULE } from '../../io/schedule.ts';
+import { checksIn, SCHEDULE } from '../../io/schedule.ts';
 import { startTask } from '../../io/scheduler.ts';
 import type { SessionReport } from '../../liveness/messages.ts';
 import { type Ballot, NO_BALLOT } from '../../paxos/ballot.ts';
@@ -26,14 +26,14 @@ import { UpstreamLink, type UpstreamListener } from './upstream-link.ts';
 
 const HASH_BYTES = 32;
 const CHECK_EVERY_MS = SCHEDULE.upstream.periodMs;
-/** Keepalives and catch-up retries happen at every fifth check. */
-const CHECKS_PER_KEEPALIVE = 5;
+/** Keepalives and catch-up retries happen this often. */
+const CHECKS_PER_KEEPALIVE = checksIn('upstream', 500);
 const RETRY_MS_MIN = 20;
 const RETRY_MS_MAX = 1_000;
 /** The longest step of a dial: the greetings of SASL and of the cluster key, and the welcome. */
 const STEP_ROUND_TRIPS = 3;
-/** Checks before leaving a member that has no leader, since others may have one. */
-const LEADERLESS_CHECKS = 5;
+/** The wait before leaving a member that has no leader, since others may have one. */
+const LEADERLESS_CHECKS = checksIn('upstream', 500);
 
 export interface UpstreamOptions {
   readonly io: PeerIo;

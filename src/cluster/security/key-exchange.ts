@@ -2,6 +2,7 @@ import { hexOf } from '../../base/bytes.ts';
 import type { Reader } from '../../base/reader.ts';
 import type { Clock } from '../../io/clock.ts';
 import type { Peer } from '../../io/network.ts';
+import { checksIn } from '../../io/schedule.ts';
 import { startTask } from '../../io/scheduler.ts';
 import { ID_BYTES } from '../../state/membership.ts';
 import { dial } from '../transport/dial.ts';
@@ -11,7 +12,7 @@ import type { PeerIo, PeerListener } from '../transport/listener.ts';
 import type { KeyRing } from './key-ring.ts';
 
 /** Subscribers get the keys at every change, and this often as a keepalive. */
-const PUSH_TICKS = 3;
+const PUSH_TICKS = checksIn('gossipKeys', 3_000);
 const SUBSCRIBERS_MAX = 4_096;
 
 export interface MemberAddress extends Peer {

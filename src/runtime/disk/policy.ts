@@ -1,5 +1,6 @@
 import type { Clock } from '../../io/clock.ts';
 import type { Logger } from '../../io/logger.ts';
+import { checksIn } from '../../io/schedule.ts';
 import type { Replica } from '../../replica/replica.ts';
 import type { Condition } from '../../server/service/state.ts';
 import { slowDiskConditions } from './slow-disk.ts';
@@ -7,19 +8,19 @@ import { slowDiskConditions } from './slow-disk.ts';
 /** How often an operation that failed on a full disk is retried. */
 export const DISK_FULL_RETRY_MS = 1_000;
 /**
- * One second. A shorter stall may only mean the slowest of several slow disks, where a failover
- * costs more than it saves. If the process itself stalled, the next check sees the write complete.
+ * A shorter stall may only mean the slowest of several slow disks, where a failover costs more
+ * than it saves. If the process itself stalled, the next check sees the write complete.
  */
-const CHECKS_BEFORE_TRANSFER = 10;
+const CHECKS_BEFORE_TRANSFER = checksIn('availability', 1_000);
 /**
  * One write may fill all disks, and the followers report theirs only every 500 ms. A successor
  * whose disk is full could not store its ballot, and would stay without a leader.
  */
-const FULL_CHECKS_BEFORE_TRANSFER = 7;
-/** Four seconds: disconnected clients lose their requests in flight. */
-const CHECKS_BEFORE_DISCONNECT = 40;
-/** Seven seconds. By then, peers whose directories went at the same time have reported that. */
-const DETACHED_CHECKS_BEFORE_DISCONNECT = 70;
+const FULL_CHECKS_BEFORE_TRANSFER = checksIn('availability', 700);
+/** The wait is long, because disconnected clients lose their requests in flight. */
+const CHECKS_BEFORE_DISCONNECT = checksIn('availability', 4_000);
+/** By then, peers whose directories went at the same time have reported that. */
+const DETACHED_CHECKS_BEFORE_DISCONNECT = checksIn('availability', 7_000);
 /** A disk that has been stalled for `longStallMs` has had its time, so the checks count tenfold. */
 const LONG_STALL_WEIGHT = 10;
 /** A leader that has used this share of its memory for running ahead transfers at once. */

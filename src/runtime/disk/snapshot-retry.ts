@@ -1,13 +1,14 @@
 import { Backoff } from '../../base/backoff.ts';
 import type { Clock } from '../../io/clock.ts';
+import { checksIn } from '../../io/schedule.ts';
 import { startTask } from '../../io/scheduler.ts';
 import type { Snapshotter } from '../../replica/snapshotter.ts';
 import type { State } from '../../state/state.ts';
 import type { Storage } from '../../storage/storage.ts';
 
 /** With a used-up quota the volume seems to have space, and each attempt fills the quota again. */
-const CHECKS_BETWEEN_MAX = 720;
-const CHECKS_BETWEEN_MIN = 12;
+const CHECKS_BETWEEN_MAX = checksIn('snapshotRetry', 3_600_000);
+const CHECKS_BETWEEN_MIN = checksIn('snapshotRetry', 60_000);
 
 export interface SnapshotRetryOptions {
   readonly clock: Clock;

@@ -13,6 +13,7 @@ import { isRoot, type Meta } from '../../gossip/member.ts';
 import { GOSSIP_TUNING } from '../../gossip/options.ts';
 import type { MemberChange, MemberChangeKind } from '../../gossip/output.ts';
 import { DiskError } from '../../io/disk.ts';
+import { checksIn } from '../../io/schedule.ts';
 import { startTask } from '../../io/scheduler.ts';
 import type { Entry } from '../../paxos/entry.ts';
 import { serverOfTag } from '../../protocol/server-id.ts';
@@ -38,8 +39,8 @@ type AgentIo = Platform &
   Pick<StartupResults, 'keyFile' | 'peerSecurity'> &
   Pick<TestSettings, 'hooks' | 'messageNumberBase'>;
 
-/** After this many checks without a known peer, the server logs that it is isolated. */
-const CHECKS_BEFORE_ISOLATED = 30;
+/** After this long without a known peer, the server logs that it is isolated. */
+const CHECKS_BEFORE_ISOLATED = checksIn('gossipMetadata', 30_000);
 /** The wait before gossip is restarted after a failure. */
 const RETRY_MS = 10_000;
 

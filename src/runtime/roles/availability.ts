@@ -2,7 +2,7 @@ import type { ServerMode } from '../../admin/status.ts';
 import type { EnsembleConfig } from '../../config/server-config.ts';
 import type { Clock } from '../../io/clock.ts';
 import type { Logger } from '../../io/logger.ts';
-import { SCHEDULE } from '../../io/schedule.ts';
+import { checksIn, SCHEDULE } from '../../io/schedule.ts';
 import { startTask } from '../../io/scheduler.ts';
 import type { Isolation } from '../../liveness/leaderless.ts';
 import { compareBallots, sameBallot } from '../../paxos/ballot.ts';
@@ -17,7 +17,7 @@ import type { Peering, StartWaitState } from './peering.ts';
 /** As in ZooKeeper, a server looks for a leader for this long before it turns read-only. */
 const READ_ONLY_AFTER_MS = 2_000;
 const CHECK_INTERVAL_MS = SCHEDULE.availability.periodMs;
-const CHECKS_PER_SERVICE_STATE = 50;
+const CHECKS_PER_SERVICE_STATE = checksIn('availability', 5_000);
 
 /** Returns the number of clients that it has disconnected. */
 type Drop = (which: DroppedClients) => number;

@@ -11,6 +11,7 @@ import type { ServerConfig } from '../../config/server-config.ts';
 import type { Timeouts } from '../../config/timeouts.ts';
 import { sleep } from '../../io/clock.ts';
 import type { Peer } from '../../io/network.ts';
+import { checksIn } from '../../io/schedule.ts';
 import { startTask } from '../../io/scheduler.ts';
 import type { Entry } from '../../paxos/entry.ts';
 import { TICK_MS } from '../../replica/consensus-timer.ts';
@@ -29,7 +30,7 @@ import { UnsteadyFollowerDetector } from './unsteady-followers.ts';
 
 /** How long a leader that shuts down waits for a successor. */
 const TRANSFER_MS_MAX = 1_000;
-const TRANSFER_EVERY_TICKS = 5;
+const TRANSFER_EVERY_TICKS = checksIn('consensus', 100);
 /** A busy machine raises the election timeout by less now and then, which is not worth a note. */
 const NOTABLE_EXTRA_MS = 2_000;
 

@@ -1,16 +1,17 @@
 import { type Diagnosis, diagnose } from '../../admin/diagnosis.ts';
 import { addressText } from '../../base/format.ts';
 import type { PeerAddress } from '../../cluster/transport/peers.ts';
+import { checksIn } from '../../io/schedule.ts';
 import { isVoterIn } from '../../paxos/configuration.ts';
 import type { Replica } from '../../replica/replica.ts';
 import type { KnownPeers, MemberPeeringOptions } from './known-peers.ts';
 import type { StartWaitState } from './peering.ts';
 import { rejectedCredentials } from './rejected-credentials.ts';
 
-/** An election takes about one check. After this many without a leader, an operator must act. */
-const CHECKS_BEFORE_WARNING = 10;
+/** An election takes about a second. After this long without a leader, an operator must act. */
+const CHECKS_BEFORE_WARNING = checksIn('quorumCheck', 10_000);
 /** However long the wait at a start is, time for an election remains after it. */
-const CHECKS_IN_START_WAIT_MAX = 6;
+const CHECKS_IN_START_WAIT_MAX = checksIn('quorumCheck', 6_000);
 
 interface ReportedPeering {
   readonly known: KnownPeers;
