@@ -8,3 +8,7 @@ export function systemCodesOf(error: Error): string[] {
   const errors = error instanceof AggregateError ? error.errors : [error];
   return errors.map(({ code = '' }: { readonly code?: string }) => code);
 }
+
+export function hasSystemCode(thrown: unknown, ...codes: string[]): boolean {
+  return systemCodesOf(errorOf(thrown)).some((code) => codes.includes(code));
+}

@@ -1,3 +1,4 @@
+import { hasSystemCode } from '../base/error-of.ts';
 import type {
   Listener,
   ListenOptions,
@@ -51,7 +52,7 @@ export class EnsembleNetwork {
       this.reserved.set(port, one);
       return port;
     } catch (error) {
-      if (/EADDRINUSE|EACCES/.test(String(error))) return this.reserve(inner);
+      if (hasSystemCode(error, 'EADDRINUSE', 'EACCES')) return this.reserve(inner);
       throw error;
     }
   }
@@ -224,7 +225,7 @@ async function bind(
     try {
       return await inner.listen(options, accept);
     } catch (error) {
-      if (!/EADDRINUSE/.test(String(error)) || monotonicMs() > giveUpMs) throw error;
+      if (!hasSystemCode(error, 'EADDRINUSE') || monotonicMs() > giveUpMs) throw error;
       await pause(PORT_EVERY_MS);
     }
   }

@@ -1,5 +1,5 @@
 import type { Anchor } from '../../base/anchor.ts';
-import { errorOf } from '../../base/error-of.ts';
+import { errorOf, hasSystemCode } from '../../base/error-of.ts';
 import { addressText } from '../../base/format.ts';
 import { Prng } from '../../base/prng.ts';
 import type { BroadcastEntry } from '../../gossip/entry.ts';
@@ -255,7 +255,7 @@ export class GossipDriver implements Flushable {
       } catch (error) {
         await socket.close();
         // A free UDP port may be in use for TCP.
-        const isTaken = wanted === 0 && /EADDRINUSE/.test(String(error));
+        const isTaken = wanted === 0 && hasSystemCode(error, 'EADDRINUSE');
         if (!isTaken || attempt === PORT_ATTEMPTS) throw error;
       }
     }

@@ -1,6 +1,7 @@
 import { createSocket, type RemoteInfo, type Socket, type SocketType } from 'node:dgram';
 import type { LookupAddress } from 'node:dns';
 import { isIP, isIPv4 } from 'node:net';
+import { hasSystemCode } from '../../base/error-of.ts';
 import type { DatagramOptions, DatagramSocket, Datagrams } from '../datagrams.ts';
 import { ALL_ADDRESSES, type Peer } from '../network.ts';
 import { BackgroundResolver } from './dns/background-resolver.ts';
@@ -32,7 +33,7 @@ export class NodeDatagrams implements Datagrams {
       return await bind('udp6', '::', port, receive, options.host === ALL_ADDRESSES);
     } catch (error) {
       // A machine without IPv6.
-      if (!/EAFNOSUPPORT|EADDRNOTAVAIL/.test(String(error))) throw error;
+      if (!hasSystemCode(error, 'EAFNOSUPPORT', 'EADDRNOTAVAIL')) throw error;
       return bind('udp4', ALL_ADDRESSES, port, receive);
     }
   }
