@@ -137,6 +137,30 @@ test('a snapshot transfer continues after a long stall of the local disk', async
   await settled();
   clock.advance(20_000);
   expect([fetcher.isBusy, network.isCut]).toEqual([true, false]);
+  network.say(FrameType.snapshotChunk, new Uint8Array(100));
+  await settled();
+  clock.advance(1_000);
+  expect(network.isPaused).toBe(true);
+});
+
+test('reading pauses while the replica has a backlog of fetched entries', () => {
+  const { clock, network, fetcher, target } = fetcherOf(['a']);
+  target.learn = () => true;
+  network.listening.add('a');
+  fetcher.start(2);
+  clock.settle();
+  // An anchor, a hash and no entries.
+  const send = () => network.say(FrameType.entries, new Uint8Array(76));
+  send();
+  expect(network.isPaused).toBe(false);
+  target.hasBacklog = true;
+  send();
+  expect(network.isPaused).toBe(true);
+  clock.advance(500);
+  expect(network.isPaused).toBe(true);
+  target.hasBacklog = false;
+  clock.advance(500);
+  expect(network.isPaused).toBe(false);
 });
 
 async function settled(): Promise<void> {

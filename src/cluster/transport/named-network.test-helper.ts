@@ -18,6 +18,8 @@ export class NamedNetwork implements Network {
   handler: StreamHandler | null = null;
   /** This side has ended a connection. */
   isCut = false;
+  /** This side has stopped reading from the latest connection. */
+  isPaused = false;
   private readonly clock: SimClock;
 
   constructor(clock: SimClock) {
@@ -70,6 +72,7 @@ export class NamedNetwork implements Network {
   }
 
   private stream(): Stream {
+    this.isPaused = false;
     return {
       remoteAddress: '10.0.0.1',
       remotePort: 1,
@@ -77,8 +80,12 @@ export class NamedNetwork implements Network {
         this.sent.push(bytes.slice());
         return true;
       },
-      pause: () => {},
-      resume: () => {},
+      pause: () => {
+        this.isPaused = true;
+      },
+      resume: () => {
+        this.isPaused = false;
+      },
       end: () => {},
       destroy: () => {
         this.isCut = true;

@@ -76,6 +76,17 @@ class Client implements Watcher {
   }
 }
 
+/** `addWatch` passes a string. A read passes a range of its request, which is then reused. */
+function addAsRequested(watches: WatchManager, client: Client, path: string, mode: number): void {
+  if (mode === WatchMode.persistent || mode === WatchMode.recursive) {
+    watches.add(client, path, mode);
+    return;
+  }
+  const request = utf8Encode(`...${path}.`);
+  watches.addEncoded(client, request, 3, request.length - 1, mode);
+  request.fill(0);
+}
+
 class Run {
   readonly clock = new SimClock();
   readonly turn = { number: 0 };
@@ -104,7 +115,7 @@ class Run {
     const [path, mode, action] = [this.pick(PATHS), 1 << prng.below(4), prng.below(100)];
     const held = client.model.get(path) ?? 0;
     if (action < 35) {
-      watches.add(client, path, mode);
+      addAsRequested(watches, client, path, mode);
       client.setModes(path, held | mode);
     } else if (action < 42) {
       watches.remove(client, path, mode);
@@ -207,7 +218,8 @@ it('a table finds its watches while it grows and shrinks, and then releases its 
   const [stays, goes] = clients as [Client, Client];
   const pathOf = (i: number): string => `/service/${i}`.padEnd(28, 'x');
   const count = 20_000;
-  for (let i = 0; i < count; i++) watches.add(i % 4 ? goes : stays, pathOf(i), WatchMode.data);
+  for (let i = 0; i < count; i++)
+    addAsRequested(watches, i % 4 ? goes : stays, pathOf(i), WatchMode.data);
   expect(watches.table.bytes).toBe(count * watchBytes(1, 28));
   expect(watches.table.allocatedBytes).toBeLessThan(count * (100 + 28));
   watches.drop(goes);
@@ -223,12 +235,12 @@ it('a table finds its watches while it grows and shrinks, and then releases its 
 it('a paused loop visits each lasting watch once, whatever happens to the others', () => {
   const { watches, clients } = new Run(1);
   const client = clients[0] as Client;
-  for (let i = 0; i < 6; i++) watches.add(client, `/${i}`, WatchMode.data);
+  for (let i = 0; i < 6; i++) addAsRequested(watches, client, `/${i}`, WatchMode.data);
   const seen: string[] = [];
   for (const { path } of watches.table.watchesOf(client)) {
     if (seen.push(path) === 2) watches.remove(client, '/2', WatchMode.data);
     watches.remove(client, path, WatchMode.data);
-    watches.add(client, `${path}/again`, WatchMode.data);
+    addAsRequested(watches, client, `${path}/again`, WatchMode.data);
   }
   expect(seen).toEqual(['/0', '/1', '/3', '/4', '/5', '/0/again']);
   expect(client.watched.cursors).toBe(null);
