@@ -1,3 +1,14 @@
+// No fixed election timeout suits every network. A short one replaces a hung leader quickly, but if
+// all links or all servers are slow, it deposes each new leader too, and nothing is decided. A long
+// one delays every failover. Growing it at each late message would be wrong as well: the late peer
+// may be a sick leader, which should be replaced in the normal time.
+//
+// So the timeouts grow only on evidence that live peers are slow and that replacing the leader has
+// not helped: two terms have ended by silence while messages arrived late, elections keep timing
+// out, or a second leader was given up although its bytes were arriving. They return to normal
+// after a time without such signs. They affect only when a replica gives up on a peer, never what
+// is decided.
+
 import type { Message } from './messages.ts';
 import { isCheck } from './promise-revalidation.ts';
 
@@ -31,10 +42,8 @@ interface Contact {
 }
 
 /**
- * Adapts the timeouts of elections to what this replica has measured. They grow only on evidence
- * that live peers are slow and that replacing the leader has not helped. So a failure on a healthy
- * network is detected in the normal time, and a single slow leader is replaced.
- * Without `AdaptiveTimeoutsOptions` they never change.
+ * Adapts the timeouts of elections to what this replica has measured. Without
+ * `AdaptiveTimeoutsOptions` they never change.
  */
 export class AdaptiveTimeouts {
   /** The current election timeout. */

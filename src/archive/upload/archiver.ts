@@ -1,3 +1,16 @@
+// Every member has the decided log, but only one should upload it, and another must continue when
+// that one stops. Choosing the uploader by an election or a lock would not cover a server that runs
+// but cannot reach the store. So every member runs an archiver, and the store itself decides: a
+// standby lists it when its own writes are overdue, and takes over, after a delay by rank, if they
+// are not there. A peer that is down, does not archive or cannot reach the store then needs no
+// special case, and every server can measure the lag. The uploader's announcements only save those
+// listings.
+//
+// The archiver reads the log back from disk and pins nothing, so a slow store neither delays writes
+// nor fills the disk. The price is that the log may be trimmed before it is uploaded. The server
+// then lets its peers go first, since their logs may be longer, and only afterwards leaves a gap
+// and continues from a snapshot. A shutdown runs the same steps within `FLUSH_MS`.
+
 import { hexOf } from '../../base/bytes.ts';
 import { errorOf } from '../../base/error-of.ts';
 import { sleep } from '../../io/clock.ts';
@@ -83,11 +96,7 @@ export interface ArchiveStatus {
   readonly uploadedBytes: number;
 }
 
-/**
- * Archives one replica's log. A standby lists the store when its own writes are overdue, and takes
- * over if they are not there. So a peer that is down, runs an older version or cannot reach the
- * store needs no special case. The uploader's announcements only save those listings.
- */
+/** Archives one replica's log, as the uploader or as a standby. */
 export class Archiver implements ArchiveStatus {
   failures = 0;
   private readonly options: UploadOptions;

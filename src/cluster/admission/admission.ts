@@ -1,3 +1,12 @@
+// Paxos assumes that each voter is one process with one disk that never forgets. Operators break
+// that assumption when they copy a volume, restore one from a disk snapshot, or clone a whole
+// ensemble. The copy has the same cluster id, server id and replica id, so no identifier tells it
+// from the original, and counting its vote could lose an acknowledged write.
+//
+// So a caller's hello is not enough for a vote. This server also dials the voter's own address, and
+// checks that the same process answers there, that its volume was last used in this ensemble, and
+// that their histories agree. Until then, the caller may follow, but does not count.
+
 import { Reader } from '../../base/reader.ts';
 import type { Writer } from '../../base/writer.ts';
 import type { Logger } from '../../io/logger.ts';

@@ -1,3 +1,13 @@
+// A dynamic observer is not in the membership, so the leader sends it nothing and takes nothing
+// from it. It uses one voter instead, which relays its writes, session reports and read index
+// requests, and supplies the decided entries that gossip does not. The observer's replica sees this
+// file as an ordinary peer port.
+//
+// That voter may fail, lose its leader, or be far from it. So the observer watches the link, and
+// opens one to another voter while the current one is still in use. To the replica, a change of the
+// voter looks like a change of the leader: it sends its requests in flight again, and apply
+// discards the duplicates.
+
 import type { Anchor } from '../../base/anchor.ts';
 import { Backoff } from '../../base/backoff.ts';
 import { sameBytes } from '../../base/bytes.ts';

@@ -1,3 +1,13 @@
+// A client must get a watch event before any reply that shows the change. Sending every event
+// during apply would guarantee that, but one write can have thousands of watchers, and would then
+// stall the event loop long enough to miss heartbeats.
+//
+// So the two steps are separate. A change is always matched with its watchers before the next
+// command is applied and before any watch is set, which fixes who gets the event. The events are
+// then sent at once, or wait in an inbox for each connection if the turn has had many. A
+// connection's inbox is emptied before its next reply. If matching alone takes too long, the
+// command pauses until the next turn. `README.md` lists the rules that hide this from clients.
+
 import { CHECKS, check } from '../../base/check.ts';
 import { Summary } from '../../base/summary.ts';
 import { utf8Encode, utf8Write } from '../../base/utf8.ts';
@@ -37,11 +47,7 @@ export interface WatchManagerOptions {
   readonly tuning?: WatchTuning | undefined;
 }
 
-/**
- * The watches of one replica's connections. They live in memory only. A change is matched with its
- * watchers when it is applied. Its events are sent at once, or through the backlog if the turn has
- * had many. `README.md` explains why clients cannot tell the difference.
- */
+/** The watches of one replica's connections. They live in memory only. */
 export class WatchManager {
   readonly table: WatchTable;
   /** Notifications per event, by event type. Events without watchers are not recorded. */

@@ -1,3 +1,13 @@
+// Servers with empty data directories beside an archive are either a new ensemble, or one that has
+// lost all its disks. If they started an empty tree in the second case, clients would take it for
+// the real one. If they restored in any case, they might copy an ensemble that is still running
+// elsewhere, or that is being restored at the same time.
+//
+// So no ensemble is created until the archive has been read. The pure `archive/bootstrap-plan.ts`
+// decides from the listing whether to start empty, wait, refuse or restore. This file repeats the
+// listings, downloads the data, and claims an epoch in the store, so that two restores do not begin
+// the same history.
+
 import { Archive } from '../../archive/archive.ts';
 import { planBootstrap } from '../../archive/bootstrap-plan.ts';
 import { claimKey } from '../../archive/claim.ts';

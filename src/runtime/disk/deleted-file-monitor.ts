@@ -1,3 +1,15 @@
+// A server writes through open descriptors, so its writes still succeed after a cleanup job has
+// deleted the files, or after the volume was unmounted. It would go on acknowledging writes that no
+// restart can find. So this monitor checks, periodically and whenever an operation misses a file,
+// that the files which a restart needs are still at their paths.
+//
+// If some are missing, storage restores them from its descriptors and from memory, and a new
+// snapshot replaces the closed ones. While the log is broken, the replica's disk writes are held,
+// so that none is acknowledged. To the rest of the server, that looks like a stalled disk. If the
+// whole directory is gone (detached), nothing shows that the paths are still this server's, so
+// nothing is restored. The process keeps running, because its memory may be the only copy of the
+// data, and `LastSnapshotSaver` saves that when there is a place for it.
+
 import { errorOf } from '../../base/error-of.ts';
 import { type Clock, sleep } from '../../io/clock.ts';
 import { DiskError, isDiskError } from '../../io/disk.ts';
@@ -34,11 +46,7 @@ export interface DeletedFileMonitorOptions {
   readonly onFatal: (error: Error) => void;
 }
 
-/**
- * Checks that the files which a restart needs still exist, and repairs them from memory. While the
- * log is broken it holds the replica's writes, so that none is acknowledged. To the rest of the
- * server, that looks like a stalled disk.
- */
+/** Checks that the files which a restart needs still exist, and has them repaired. */
 export class DeletedFileMonitor {
   private readonly options: DeletedFileMonitorOptions;
   /** Null while nothing is missing. */

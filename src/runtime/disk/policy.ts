@@ -1,3 +1,12 @@
+// A server whose disk is full, stalled or gone still answers heartbeats, so no election replaces
+// it, and its clients see no reason to leave. It has to refuse writes, hand over the leadership or
+// disconnect its clients by itself. But each of these costs more than a short stall, and gains
+// nothing if the other voters' disks have the same fault, as they often do.
+//
+// So the policy compares this disk with what the peers report or achieve, and takes each step only
+// after the fault has lasted. It counts checks instead of reading the clock, so that a stall of the
+// process is not blamed on the disk. The runtime README has a table of the reactions.
+
 import type { Clock } from '../../io/clock.ts';
 import type { Logger } from '../../io/logger.ts';
 import { checksIn } from '../../io/schedule.ts';

@@ -1,3 +1,14 @@
+// A server that has lost its leader cannot tell a short election from a partition. If it
+// disconnects its clients at once, every election causes a wave of reconnections. If it keeps them
+// while a majority elsewhere has a leader, that leader expires their sessions. A partition can also
+// be one-way: this server then hears the leader, but cannot have a session confirmed.
+//
+// So this file measures how long the server has been out of contact, and `liveness/leaderless.ts`
+// decides from that for each client when it must fail over. The time is counted in checks, so that
+// a stall of this process is not taken for a long election. The same checks enter and leave
+// read-only mode, drive the disk policy, and supply the facts from which `server/service` derives
+// the service state.
+
 import type { ServerMode } from '../../admin/status.ts';
 import type { EnsembleConfig } from '../../config/server-config.ts';
 import type { Clock } from '../../io/clock.ts';
@@ -54,7 +65,6 @@ export interface Availability {
 export class EnsembleAvailability implements Availability {
   private readonly options: AvailabilityOptions;
   private readonly lag: LagMonitor;
-  /** Counted in checks, so that a stall of this process is not taken for a long election. */
   private leaderlessChecks = 0;
   private lostLeaderMs: number | null;
   private readOnly = false;

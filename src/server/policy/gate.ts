@@ -1,3 +1,12 @@
+// A tenant above its limit must be slowed down without failing its requests or ending its sessions.
+// So the gate does not refuse a request that exceeds a rate: it holds the connection at that
+// request, and a queue wakes it when there is a token, a free session, or a new share of the event
+// loop's turn. Later requests wait behind it, which keeps their order.
+//
+// The client's pings wait there too, so `HeldRequests` renews the session meanwhile. A request is
+// charged only once it has passed every limit. Apply knows nothing of these limits: each server
+// enforces them for its own connections.
+
 import { CHECKS, check } from '../../base/check.ts';
 import { TOKEN_BYTES } from '../../base/limits.ts';
 import { Op } from '../../protocol/constants.ts';

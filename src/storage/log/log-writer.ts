@@ -1,3 +1,13 @@
+// After a crash, recovery must tell a torn last write, which was never acknowledged and may be cut
+// off, from corruption of an acknowledged one. It can do so only because of how this file writes. A
+// segment is all zeros after its last record, and a write starts only after the previous one is
+// durable, and never spans two segments. A valid record of a later write therefore proves that all
+// earlier writes were complete.
+//
+// One append is in flight at a time, while the caller collects the next batch. On a full disk the
+// append waits for space. After any other failure, nothing more is written: the device's content is
+// unknown, and a retry could report success for pages that were dropped.
+
 import type { Anchor } from '../../base/anchor.ts';
 import { assert } from '../../base/assert.ts';
 import { equalBytes, viewOf } from '../../base/bytes.ts';
@@ -54,11 +64,7 @@ export interface LogContent {
   readonly tail: Anchor;
 }
 
-/**
- * The log's only writer. One append is in flight at a time, while the caller collects the next
- * batch. After a failed write, nothing more is written: the device's content is unknown, and a
- * retry could report success for pages that were dropped.
- */
+/** The log's only writer. */
 export class LogWriter {
   private readonly options: LogWriterOptions;
   private readonly syncer = new SegmentSyncer();

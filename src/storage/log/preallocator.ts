@@ -1,3 +1,11 @@
+// The log writes only into segments that are already full of zeros. Zeros let recovery tell a torn
+// write from corruption, and an append that does not grow its file is faster. Preallocation also
+// meets a full disk before an append does, while the server can still refuse writes in good order.
+//
+// But the zeros go to the same device as the appends, and delay them. So they are written and
+// synced in small pieces, which grow with the load so that a busy log does not run out of segments.
+// Trimmed segments are not reused, because recovery needs the zeros.
+
 import { assert } from '../../base/assert.ts';
 import type { Checksums } from '../../io/checksums.ts';
 import type { Clock } from '../../io/clock.ts';

@@ -1,3 +1,14 @@
+// A log that ends in an invalid record has one of two causes. A crash may have torn the last write,
+// which was never acknowledged, and can be cut off. Or the disk has damaged a write that was
+// acknowledged: a voter that cut it off silently would forget its vote, and the ensemble could lose
+// a decided entry. Recovery tells them apart by the zeros that follow a torn write, and by records
+// of later writes, which prove that an earlier one was complete.
+//
+// Corruption either fails the start, or is recorded in the superblock before any entry is
+// discarded, so that peers can repair it. The superblock also says where the log starts, which
+// reveals a log that is missing, or an abandoned one that was mounted again. The README lists every
+// finding.
+
 import type { Anchor } from '../../base/anchor.ts';
 import { equalBytes } from '../../base/bytes.ts';
 import type { DiskFile } from '../../io/disk.ts';

@@ -1,3 +1,13 @@
+// A server frees disk space by writing more: the log can be trimmed only after a snapshot covers
+// it. If it waits until the volume is full, there is no space for that snapshot. So this file
+// measures the free space after each segment allocation and each snapshot, asks for a snapshot
+// early if the next one might not fit, and purges what is no longer needed. `space-budget.ts` has
+// the formulas.
+//
+// A purge keeps the retained snapshots, the log back to the oldest of them, and the log that a peer
+// needs after a snapshot that it is fetching. The history for `quoll undo` uses only space that is
+// left over, so it counts as free in every other decision.
+
 import { LOG_BYTES_MIN, LOG_SHARE_OF_STATE_MIN } from '../../base/shortest-log.ts';
 import { startTask } from '../../io/scheduler.ts';
 import type { MissingFileRestorer } from '../deleted-files/missing-file-restorer.ts';
