@@ -11,7 +11,7 @@ import { eventually } from '../lib/waiting.mjs';
 
 const LIMIT_MS = 60_000;
 /** The output of these commands has sizes, ids and roles that differ between runs. */
-const VARYING = /quoll (ensemble|status|backup)/;
+const VARYING = /quoll (ensemble|status|backup|log)/;
 /** These commands keep running while the reader continues in another terminal. */
 const LONG_RUNNING = /quoll (ensemble|serve|watch)|node lock\.mjs/;
 
@@ -33,7 +33,11 @@ function terminalNamed(name) {
   return terminals.get(name);
 }
 
-/** Adapts a command of the page to this run's ports, process ids and leader. */
+/** The zxid of the last `setData` that `quoll log` has just printed. */
+const lastLoggedWrite = () =>
+  [...terminalNamed('2').job.output.matchAll(/^\S+ (0x\w+) \S+ setData /gm)].at(-1)[1];
+
+/** Adapts a command of the page to this run's ports, process ids, leader and zxids. */
 function adapted(command) {
   if (command.startsWith('kill -9 ')) {
     killedId = Number(/^(\d) .* leader /m.exec(terminalNamed('2').job.output)[1]);
@@ -41,6 +45,7 @@ function adapted(command) {
     return `kill -9 ${new RegExp(`server\\.${killedId} (\\d+)`).exec(pids)[1]}`;
   }
   return command
+    .replace(/--until 0x\w+/, () => `--until ${lastLoggedWrite()}`)
     .replace('server-2/', `server-${killedId}/`)
     .replace('--server 127.0.0.1:2182', `--server 127.0.0.1:${2180 + killedId}`)
     .replace(/:218([123])\b/g, (_, id) => `:${basePort + Number(id) - 1}`)
@@ -94,8 +99,8 @@ async function runToEnd(terminal, command, expected) {
     await exited(start(terminal, command));
     return hasPrinted(terminal.job, expected);
   };
-  // A reader takes seconds to type the next command, in which an election or a restart completes.
-  if (command.includes('quoll status')) await eventually(expected, attempt, LIMIT_MS, 200);
+  // A reader takes seconds to type the next command, in which an election or a catch-up completes.
+  if (/quoll (status|log)/.test(command)) await eventually(expected, attempt, LIMIT_MS, 200);
   else ok(await attempt(), `${command} did not print:\n${expected}`);
   equal(terminal.job.exit === 0, !/^(error|degraded):/m.test(expected), `exit code of ${command}`);
 }
