@@ -38,20 +38,19 @@ it.each([
   expect(() => digestAcl(options)).toThrow(message);
 });
 
-it('stores a password as given, and warns once for each user without showing it', async () => {
+it('stores a password as given, and warns once for each operation without showing it', async () => {
   const { zk, warn } = await started();
-  await zk.create('/a', '', { acl: [entry('ann:secret')] });
-  await zk.create('/b', '', { acl: [entry('ann:secret')] });
+  await expect(zk.create('/a', '', { acl: [entry('secret')] })).rejects.toThrow('InvalidACL');
   await zk
     .multi()
-    .create('/c', '', { acl: [entry('bob:secret')] })
-    .create('/d')
+    .create('/a', '', { acl: [entry('ann:secret')] })
+    .create('/b')
     .commit();
-  await zk.setACL('/d', [entry('eve:secret')]);
-  await expect(zk.create('/e', '', { acl: [entry('secret')] })).rejects.toThrow('InvalidACL');
+  await zk.create('/c', '', { acl: [entry('bob:secret')] });
+  await zk.setACL('/b', [entry('eve:secret')]);
   expect(warn.mock.calls).toEqual(
-    ['ann', 'bob', 'eve'].map((user) => [
-      expect.stringMatching(`"${user}".*digestAcl`),
+    [/^create: .*"ann".*digestAcl/, /^setACL: .*"eve".*digestAcl/].map((text) => [
+      expect.stringMatching(text),
       { type: 'QuollWarning', code: 'QUOLL_DIGEST_NOT_HASHED' },
     ]),
   );

@@ -37,12 +37,16 @@ export function digestAcl(options: DigestAclOptions): AclEntry[] {
   return [{ scheme: 'digest', id: `${user}:${hash}`, perms: checked.perms ?? Perm.all }];
 }
 
-/** A server stores `user:password` as if it were `user:hash`, and then admits no login as that user. */
-export function warnOfMissingHash(entry: AclEntry): void {
+/**
+ * A server stores `user:password` as if it were `user:hash`, and then admits no login as that user.
+ * One warning for each operation is enough: a program makes the mistake for all its users.
+ */
+export function warnOfMissingHash(operation: string, entry: AclEntry): void {
   // An id without a colon may be a bare password, and the server refuses it.
   if (!lacksHash(entry) || !entry.id.includes(':')) return;
   warnOnce(
     'QUOLL_DIGEST_NOT_HASHED',
-    `the digest ACL of the user ${JSON.stringify(entry.id.split(':')[0])} has no password hash after the colon, so it admits no login; make the ACL with digestAcl({ user, password })`,
+    `${operation}: the digest ACL of the user ${JSON.stringify(entry.id.split(':')[0])} has no password hash after the colon, so it admits no login; make the ACL with digestAcl({ user, password })`,
+    `digest ${operation}`,
   );
 }

@@ -43,7 +43,7 @@ export function newCreate(
   const plain = withStat ? Op.create2 : Op.create;
   const op = isContainer ? Op.createContainer : ttlMs !== undefined ? Op.createTTL : plain;
   const call = new Call(op, path, decodeOf(op, withStat));
-  call.acl = acl === OPEN_ACL ? OPEN_ACL_RECORDS : aclRecords(acl);
+  call.acl = acl === OPEN_ACL ? OPEN_ACL_RECORDS : aclRecords('create', acl);
   call.ttlMs = ttlMs ?? -1;
   call.argument = modeNumber(mode, sequential, ttlMs !== undefined);
   return call;
@@ -75,9 +75,9 @@ function modeNumber(mode: string, sequential: boolean, hasTtl: boolean): number 
 }
 
 /** An ACL as a request carries it. Warns of an entry that would lock its user out. */
-export function aclRecords(acl: readonly AclEntry[]): ACL[] {
-  for (const entry of acl) warnOfMissingHash(entry);
+export function aclRecords(operation: string, acl: readonly AclEntry[]): ACL[] {
+  for (const entry of acl) warnOfMissingHash(operation, entry);
   return acl.map(({ scheme, id, perms }) => ({ perms, id: { scheme, id } }));
 }
 
-const OPEN_ACL_RECORDS: readonly ACL[] = aclRecords(OPEN_ACL);
+const OPEN_ACL_RECORDS: readonly ACL[] = aclRecords('create', OPEN_ACL);
