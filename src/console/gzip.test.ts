@@ -11,7 +11,7 @@ it('leaves plain, truncated and oversized data alone', async () => {
   const all = [
     Buffer.from('a'),
     gzipSync('abc').subarray(0, -3),
-    gzipSync(Buffer.alloc(16_000_001)),
+    gzipSync(Buffer.alloc(16 * 2 ** 20 + 1)),
   ];
   for (const bytes of all) expect(await gunzip(bytes)).toBeNull();
 });

@@ -1,5 +1,5 @@
 /** A megabyte of gzip can expand to a gigabyte. */
-const EXPANDED_BYTES_MAX = 16_000_000;
+const EXPANDED_BYTES_MAX = 16 * 2 ** 20;
 
 export function isGzip(bytes: Uint8Array): boolean {
   return bytes[0] === 0x1f && bytes[1] === 0x8b;
@@ -17,7 +17,7 @@ export function gzip(bytes: Uint8Array): Promise<Uint8Array> {
   return collect(streamOf(bytes).pipeThrough(new CompressionStream('gzip')));
 }
 
-/** Null unless the bytes are intact gzip data that expands to at most 16 MB. */
+/** Null unless the bytes are intact gzip data that expands to at most 16 MiB. */
 export async function gunzip(bytes: Uint8Array): Promise<Uint8Array | null> {
   if (!isGzip(bytes)) return null;
   let size = 0;

@@ -40,7 +40,7 @@ function App(): VNode {
       <aside>
         <div class="brand">
           <img src="console/icon.svg" alt="" />
-          Quoll<small>{monitor.ensemble?.version}</small>
+          Quoll<small class="wide-only">{monitor.ensemble?.version}</small>
         </div>
         <nav aria-label="Pages">
           {PAGES.map(([name, label]) => (
@@ -56,7 +56,7 @@ function App(): VNode {
           <span role="status">
             <Badge tone={health.tone}>{health.title}</Badge>
           </span>
-          <small class="mono">{location.host}</small>
+          <small class="mono wide-only">{location.host}</small>
         </footer>
       </aside>
       {/* The key discards everything that was loaded with the previous user's permissions. */}

@@ -58,7 +58,7 @@ export async function select(path) {
 
 /** Each page and the main dialogs. Checking every view would take too long. */
 const CHECKED_VIEWS =
-  /^(clients|conflict|copy|ensemble|history|locks|password|paths|phone|problems|read-only|sessions|tenants)$/;
+  /^(clients|conflict|copy|ensemble|failover|history|locks|password|paths|phone|problems|read-only|sessions|tenants)$/;
 
 /** Checks the accessibility of a view, and saves its picture if that was asked for. */
 export async function screenshot(name, colorScheme = 'light') {

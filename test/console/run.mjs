@@ -8,7 +8,8 @@ import { promisify } from 'node:util';
 import { gzipSync } from 'node:zlib';
 import { connect, Mutex, Perm } from '../../dist/client.js';
 import { projectRoot } from '../lib/servers.mjs';
-import { eventually, pauseMs } from '../lib/waiting.mjs';
+import { eventually } from '../lib/waiting.mjs';
+import { browserClientTests } from './browser-client.mjs';
 import { dialogTests } from './dialogs.mjs';
 import { editingTests } from './editing.mjs';
 import {
@@ -20,7 +21,6 @@ import {
   jobCount,
   link,
   openZnode,
-  options,
   page,
   response,
   screenshot,
@@ -208,6 +208,7 @@ editingTests();
 historyTests();
 dialogTests();
 tabTests();
+browserClientTests();
 
 test('shows the server and address of a session on another server', async () => {
   const otherId = (serverId % 3) + 1;
@@ -326,11 +327,9 @@ test('shows the members and charts', async () => {
     .waitFor();
   await see('The figures below cover only this server');
   await see(/Reads [1-9]/, card('Requests per second'));
-  for (const name of ['Mean latency', 'Log fsync', 'Memory']) await see(/\d (m?s|MB)/, card(name));
+  for (const name of ['Mean latency', 'Log fsync', 'Memory']) await see(/\d (m?s|MiB)/, card(name));
   const tile = page.locator('.tiles > div', { hasText: 'Archive lag' });
   await see(/^\d[\d.]* ?m?s$/, tile);
-  // Gives the charts enough history for a picture.
-  if (options.screenshots !== undefined) await pauseMs(20_000);
   await screenshot('ensemble');
   await screenshot('ensemble-dark', 'dark');
 });
@@ -360,6 +359,32 @@ test('fits a phone, and remembers the theme', async () => {
   await page.setViewportSize({ width: 390, height: size.height });
   assert.equal(await page.evaluate(() => document.documentElement.scrollWidth), 390);
   await screenshot('phone');
+  assert.ok((await page.locator('aside').boundingBox()).height < 100);
+  await see('Healthy', page.locator('aside'));
+  await link('Sessions').click();
+  const clips = (input) => {
+    input.value = input.placeholder;
+    const isClipped = input.scrollWidth > input.clientWidth;
+    input.value = '';
+    return isClipped;
+  };
+  assert.equal(await page.getByRole('searchbox').evaluate(clips), false);
+  await link('Top paths').click();
+  const path = '/phone/customers/subscriptions/notifications/preferences';
+  await zk.createRecursive(path, Buffer.alloc(300_000));
+  await button('Scan again').click();
+  const linesOfNames = (anchor) =>
+    [...anchor.childNodes]
+      .filter(({ data }) => data)
+      .map((name) => {
+        const range = document.createRange();
+        range.selectNode(name);
+        return range.getClientRects().length;
+      });
+  const wrapped = card('Most data').getByRole('link', { name: path, exact: true });
+  assert.deepEqual(await wrapped.evaluate(linesOfNames), [1, 1, 1, 1, 1]);
+  await zk.deleteRecursive('/phone');
+  await link('Ensemble').click();
   await page.setViewportSize(size);
   await button('Theme: system').click();
   await button('Theme: light').click();
@@ -380,12 +405,16 @@ test('follows a failover, the loss of quorum and a restart of its server', async
   await member(leader, 'leader alive');
   await ensemble.kill(leader);
   await member(`[${viewed}${other}]`, 'leader alive');
-  await member(leader, '(suspect|dead)');
-  await see(/One more voter failure can stop the ensemble. Server \d is unreachable/);
+  await member(leader, 'voter (suspect|dead) –');
+  await see(
+    /One more voter failure can stop the ensemble. Server \d is unreachable/,
+    card('Diagnosis'),
+  );
   await screenshot('failover');
   await ensemble.kill(other);
   await see('Unavailable');
-  await see(/No quorum: \d of 3 voters/);
+  await see(/No quorum: \d of 3 voters/, card('Diagnosis'));
+  await member(viewed, 'voter alive');
   await screenshot('no-leader');
   await openZnode('/config/checkout');
   await card('Data').waitFor();

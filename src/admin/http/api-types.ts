@@ -392,7 +392,7 @@ export interface PathSize {
 export interface Largest {
   byData: PathSize[];
   byChildren: PathSize[];
-  /** Subtrees and the ephemerals of sessions, estimated from a sample. */
+  /** Subtrees and the ephemerals of sessions. In a large tree, estimated from a sample. */
   byMemory: { path: string; memoryBytes: number }[];
   bySession: { id: string; memoryBytes: number }[];
   /** The znodes that the caller can find but not read, with the first few paths. */

@@ -8,6 +8,8 @@ import type { AuthorizedTreeView } from './tree-view.ts';
 
 /** A subtree that has half of the memory is then measured to within about 2 %. */
 const SAMPLES = 4_096;
+/** A tree of up to this many znodes is counted exactly, in a few megabytes. */
+const EXACT_ZNODES_MAX = 20_000;
 /** Deeper znodes count for their ancestor at this depth. */
 const DEPTH_MAX = 12;
 
@@ -19,18 +21,23 @@ interface Branch {
 
 /**
  * Estimates memory by subtree and session during a scan of the rows. Exact sums would need memory
- * for each parent, on a server that may have none left. So it takes every large znode, and a small
- * one with a probability in proportion to its size.
+ * for each parent, on a server that may have none left. So in a large tree it takes every large
+ * znode, and a small one with a probability in proportion to its size.
  */
 export class MemorySample {
   private readonly view: AuthorizedTreeView;
-  private readonly stepBytes: number;
+  private readonly sampleBytes: number;
   private readonly total: Branch = { row: 0, memoryBytes: 0 };
   private readonly sessions = new Map<string, number>();
 
   constructor(view: AuthorizedTreeView) {
     this.view = view;
-    this.stepBytes = Math.ceil(view.context.state.bytesUsed / SAMPLES);
+    this.sampleBytes = Math.ceil(view.context.state.bytesUsed / SAMPLES);
+  }
+
+  /** The memory that one sample stands for. It follows the tree, which may grow during a scan. */
+  private get stepBytes(): number {
+    return this.view.tree.count <= EXACT_ZNODES_MAX ? 0 : this.sampleBytes;
   }
 
   add(row: Row, top: Row): void {

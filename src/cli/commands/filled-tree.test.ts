@@ -89,3 +89,36 @@ it('the console names the same unreadable subtrees as du --memory, and nothing i
   expect((await http.get('largest')).json.unreadable).toEqual({ count: 1, paths: ['/secret'] });
   expect((await http.with({ auth: 'super:pw' }).get('largest')).json.unreadable.count).toBe(0);
 });
+
+it('the console gives the equal subtrees of a small tree the same size in every scan', async () => {
+  const { run, http } = await startHttp();
+  const zk = await superClient(run);
+  const roots = ['/a', '/b', '/c', '/d'];
+  for (const root of roots) {
+    await zk.create(root);
+    await Promise.all(Array.from({ length: 24 }, (_, n) => zk.create(`${root}/${n + 10}`, 'data')));
+  }
+  const scan = async () =>
+    (await http.get('largest')).json.byMemory.filter(({ path }) => roots.includes(path));
+  const first = await scan();
+  expect(first).toEqual(roots.map((path) => ({ path, memoryBytes: first[0].memoryBytes })));
+  expect(await scan()).toEqual(first);
+});
+
+it('the console estimates the subtrees of a large tree from a sample', async () => {
+  const { run, http } = await startHttp();
+  const zk = await superClient(run);
+  for (const [root, thousands] of [
+    ['/large', 16],
+    ['/small', 5],
+  ]) {
+    await zk.create(root);
+    for (let i = 0; i < thousands; i++) {
+      const multi = zk.multi();
+      for (let n = 0; n < 1_000; n++) multi.create(`${root}/${10_000 + 1_000 * i + n}`);
+      await multi.commit();
+    }
+  }
+  const { byMemory } = (await http.get('largest')).json;
+  expect(byMemory.map(({ path }) => path)).toEqual(['/large', '/small']);
+});

@@ -27,8 +27,8 @@ function tables(top: Top): VNode {
                 <td class="mono">{key === 'subtree' ? <PathLink path={name} /> : name}</td>
                 <td>{formatCount(reads)}</td>
                 <td>{formatCount(writes)}</td>
-                <td>{formatBytes(bytesIn)}</td>
-                <td>{formatBytes(bytesOut)}</td>
+                <td class="unbroken">{formatBytes(bytesIn)}</td>
+                <td class="unbroken">{formatBytes(bytesOut)}</td>
                 <td>{formatCount(watches)}</td>
                 <td>{formatCount(sessions)}</td>
               </tr>

@@ -150,7 +150,7 @@ export function SessionsPage({ id }: { id: string | null }): VNode {
         title="Sessions"
         summary="Select a session to see its ephemeral znodes and watches."
       />
-      <div class="columns">
+      <div class={id === null ? 'sessions' : 'sessions selected'}>
         <Card title={match === '' ? 'All sessions' : 'Matching sessions'} actions={pager}>
           <SearchBox label="Filter by id, tenant, identity or address" onSearch={setMatch} />
           <Loaded from={page}>

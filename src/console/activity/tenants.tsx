@@ -1,6 +1,6 @@
 import type { VNode } from 'preact';
 import type { ApiUsage, PolicyUsage, Restrictions } from '../../admin/http/api-types.ts';
-import { sizeLimitText, sizeUsedText } from '../../base/size-units.ts';
+import { sizeLimitText } from '../../base/size-units.ts';
 import { formatBytes, formatCount, formatDuration, printable } from '../format.ts';
 import { useApi } from '../resource.ts';
 import { Badge, Card, Loaded, Note, PageHeader, PathLink, Table } from '../ui/parts.tsx';
@@ -16,15 +16,16 @@ function shareOf({ used, limit }: ApiUsage): number {
 
 function Meter({ of, isSize = false }: { of: ApiUsage; isSize?: boolean }): VNode {
   const { used, limit } = of;
-  if (limit === null) return <td>{isSize ? formatBytes(used) : formatCount(used)}</td>;
-  const text = isSize
-    ? `${sizeUsedText(used, limit)} of ${sizeLimitText(limit)}`
-    : `${formatCount(used)} of ${formatCount(limit)}`;
+  const format = isSize ? formatBytes : formatCount;
+  if (limit === null) return <td>{format(used)}</td>;
+  // A policy may have another unit, or more digits.
+  const exact = isSize ? sizeLimitText(limit) : format(limit);
   const share = shareOf(of);
   const tone = share >= 1 ? 'bad' : share >= WARNING_SHARE ? 'warning' : 'good';
   return (
     <td>
-      {text} <Badge tone={tone}>{Math.floor(100 * share)} %</Badge>
+      {format(used)} of {format(limit)} <Badge tone={tone}>{Math.floor(100 * share)} %</Badge>
+      {exact !== format(limit) && <small>limit in the policy: {exact}</small>}
     </td>
   );
 }

@@ -8,6 +8,8 @@ export interface ChartSpec {
   title: string;
   series: [label: string, metric: Metric][];
   format: (value: number) => string;
+  /** The distances between grid lines to choose from. Default: round decimal numbers. */
+  steps?: number[];
 }
 
 // A canvas does not follow CSS variables, so these colours suit both themes.
@@ -35,7 +37,7 @@ function isolatedPoints({ data }: uPlot, index: number): number[] {
 }
 
 function optionsOf(
-  { series, format }: ChartSpec,
+  { series, format, steps }: ChartSpec,
   onHover: (index: number | null) => void,
 ): uPlot.Options {
   return {
@@ -57,7 +59,13 @@ function optionsOf(
     },
     axes: [
       { ...AXIS, size: 28, space: 90, grid: { show: false }, values: '{HH}:{mm}:{ss}' },
-      { ...AXIS, size: 66, space: 24, values: (_plot, ticks) => ticks.map(format) },
+      {
+        ...AXIS,
+        size: 66,
+        space: 24,
+        values: (_plot, ticks) => ticks.map(format),
+        ...(steps && { incrs: steps }),
+      },
     ],
     series: [
       {},

@@ -5,6 +5,8 @@ export interface Health {
   tone: Tone;
   title: string;
   detail: string;
+  /** What to do first, in a fault. */
+  advice?: string | undefined;
 }
 
 export const MEMBER_TONES: Record<ApiMember['health'], Tone> = {
@@ -20,6 +22,12 @@ export function nameOf({ role, serverId, id }: ApiMember): string {
   return serverId === null ? `Observer ${id.slice(-4)}` : `Server ${serverId}`;
 }
 
+/** The API calls every voter but the leader a follower, even if it is down or has no leader. */
+export function roleOf({ role, health }: ApiMember, hasLeader: boolean): string {
+  if (role === 'follower' && !(hasLeader && health === 'alive')) return 'voter';
+  return role.replace('-', ' ');
+}
+
 const STATUS_TONES = { healthy: 'good', degraded: 'warning', unavailable: 'bad' } as const;
 
 function capitalized(text: string): string {
@@ -29,10 +37,11 @@ function capitalized(text: string): string {
 /** The server's assessment, with the first finding that needs an operator. */
 export function healthOf({ status, summary, findings }: ApiStatus): Health {
   const first = findings.find(({ severity }) => severity !== 'note');
-  const cause = first === undefined ? '' : ` ${capitalized(first.message)}. ${first.advice}`;
+  const cause = first === undefined ? '' : ` ${capitalized(first.message)}.`;
   return {
     tone: STATUS_TONES[status],
     title: capitalized(status),
     detail: `${capitalized(summary)}.${cause}`,
+    advice: first?.advice,
   };
 }

@@ -3,7 +3,7 @@ import type { ApiMember, Stats } from '../../admin/http/api-types.ts';
 import { formatBytes, formatCount, formatDuration, formatShort, plural } from '../format.ts';
 import { Badge, Card, Facts, Note, PageHeader, Table } from '../ui/parts.tsx';
 import { Chart, type ChartSpec } from './chart.tsx';
-import { MEMBER_TONES, nameOf } from './health.ts';
+import { type Health, MEMBER_TONES, nameOf, roleOf } from './health.ts';
 import type { Monitor } from './monitor.ts';
 import { Problems } from './problems.tsx';
 import { Topology } from './topology.tsx';
@@ -33,6 +33,7 @@ const CHARTS: ChartSpec[] = [
       ['Resident', 'resident'],
     ],
     format: formatBytes,
+    steps: Array.from({ length: 44 }, (_, power) => 2 ** power),
   },
 ];
 
@@ -63,25 +64,35 @@ function ServerHeading({ members }: { members: readonly ApiMember[] }): VNode {
   );
 }
 
-function lagText({ lagSlots }: ApiMember): string {
-  if (lagSlots === null) return '–';
+/** The last report of a member that is down says nothing about its lag now. */
+function lagText({ lagSlots, health }: ApiMember): string {
+  if (lagSlots === null || health !== 'alive') return '–';
   return lagSlots === 0 ? 'none' : plural(lagSlots, 'entry', 'entries');
 }
 
-function MemberRow({ member }: { member: ApiMember }): VNode {
+function MemberRow({ member, hasLeader }: { member: ApiMember; hasLeader: boolean }): VNode {
   return (
     <tr>
       <td>
         <b>{nameOf(member)}</b> {member.isSelf && <span class="tag">this server</span>}
         <small class="mono">{member.clientAddress}</small>
       </td>
-      <td class={`role ${member.role}`}>{member.role.replace('-', ' ')}</td>
+      <td class={`role ${member.role}`}>{roleOf(member, hasLeader)}</td>
       <td>
         <Badge tone={MEMBER_TONES[member.health]}>{member.health}</Badge>
       </td>
       <td>{lagText(member)}</td>
       <td class="muted">{member.version ?? '–'}</td>
     </tr>
+  );
+}
+
+function Diagnosis({ tone, detail, advice }: Health): VNode {
+  return (
+    <section class={`alert diagnosis ${tone}`} aria-label="Diagnosis">
+      <h2>{detail}</h2>
+      {advice !== undefined && <p>{advice}</p>}
+    </section>
   );
 }
 
@@ -93,14 +104,16 @@ export function EnsemblePage({
   stats,
   samples,
 }: Monitor): VNode {
+  const isFault = health.tone === 'warning' || health.tone === 'bad';
   return (
     <>
-      <PageHeader title="Ensemble" summary={health.detail}>
+      <PageHeader title="Ensemble" summary={isFault ? '' : health.detail}>
         <Badge tone={health.tone}>{health.title}</Badge>
       </PageHeader>
+      {isFault && <Diagnosis {...health} />}
       {ensemble !== null && (
         <div class={isStale ? 'stack stale' : 'stack'}>
-          {findings.length > 0 && <Problems findings={findings} />}
+          {findings.length > 0 && !isStale && <Problems findings={findings} />}
           {stats !== null && (
             <Facts
               kind="tiles"
@@ -121,7 +134,11 @@ export function EnsemblePage({
             <Card title="Members">
               <Table columns={['Member', 'Role', 'Health', 'Lag', 'Version']}>
                 {ensemble.members.map((member) => (
-                  <MemberRow key={member.id} member={member} />
+                  <MemberRow
+                    key={member.id}
+                    member={member}
+                    hasLeader={ensemble.leaderId !== null}
+                  />
                 ))}
               </Table>
               {ensemble.mode === 'standalone' && (

@@ -1,7 +1,7 @@
 import type { VNode } from 'preact';
 import type { ApiMember } from '../../admin/http/api-types.ts';
 import { formatShort } from '../format.ts';
-import { MEMBER_TONES, nameOf } from './health.ts';
+import { MEMBER_TONES, nameOf, roleOf } from './health.ts';
 
 interface Ring {
   rx: number;
@@ -37,10 +37,11 @@ function place(
   });
 }
 
-function Server({ member, x, y, radius }: Placed): VNode {
+function Server({ member, x, y, radius, hasLeader }: Placed & { hasLeader: boolean }): VNode {
   const { role, health, serverId, lagSlots } = member;
   const lag = lagSlots ? ` · lag ${formatShort(lagSlots)}` : '';
-  const caption = health === 'alive' ? role.replace('dynamic-', '') + lag : health;
+  const caption =
+    health === 'alive' ? roleOf(member, hasLeader).replace('dynamic ', '') + lag : health;
   return (
     <g
       class={`server ${role} ${MEMBER_TONES[health]}`}
@@ -94,7 +95,7 @@ export function Topology({ members }: { members: ApiMember[] }): VNode {
           <line key={member.id} class={MEMBER_TONES[member.health]} x2={x} y2={y} />
         ))}
       {[...outer, ...inner, ...centre].map((placed) => (
-        <Server key={placed.member.id} {...placed} />
+        <Server key={placed.member.id} {...placed} hasLeader={centre.length > 0} />
       ))}
     </svg>
   );

@@ -66,7 +66,7 @@ export function DataCard({
           Decompress gzip ({formatBytes(stored.length)} → {formatBytes(expanded.length)})
         </label>
       )}
-      {expanded === null && isGzip(stored) && <small>gzip, but corrupt or over 16 MB</small>}
+      {expanded === null && isGzip(stored) && <small>gzip, but corrupt or over 16 MiB</small>}
       {isPreview && (
         <Button onClick={() => setShowsAll(true)}>Show all {formatBytes(bytes.length)}</Button>
       )}

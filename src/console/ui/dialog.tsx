@@ -1,7 +1,7 @@
 import type { VNode } from 'preact';
 import { useLayoutEffect, useRef, useState } from 'preact/hooks';
 import { useEditLock, useSaveKey, useUnloadQuestion } from '../drafts.ts';
-import { Button, Failure, type Parent, Warnings } from './parts.tsx';
+import { Button, breakable, Failure, type Parent, Warnings } from './parts.tsx';
 
 /** What `onSubmit` resolves to if the dialog has something more to show. */
 export const KEEP_OPEN = 'keep open';
@@ -73,7 +73,7 @@ export function Dialog(props: Props): VNode {
       aria-label={title}
     >
       <form onSubmit={submit} onKeyDown={ignoreHeldEnter}>
-        <h2>{title}</h2>
+        <h2>{breakable(title)}</h2>
         {isDone ? <b>Done, with a warning</b> : children}
         <Warnings of={warnings} />
         <Failure error={error} />

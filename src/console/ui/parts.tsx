@@ -25,11 +25,18 @@ export function PageHeader(props: Parent & { title: string; summary: string }): 
   );
 }
 
+/** Lets a path wrap before a slash. A browser would otherwise break it inside a name. */
+export function breakable(text: string): ComponentChildren {
+  return text
+    .split(/(?<=[^/\s])(?=\/)/)
+    .flatMap((part, i) => (i === 0 ? part : [<wbr key={i} />, part]));
+}
+
 export function Card(props: Parent & { title: string; actions?: ComponentChildren }): VNode {
   return (
     <section class="card" aria-label={props.title}>
       <header>
-        <h2>{props.title}</h2>
+        <h2>{breakable(props.title)}</h2>
         <div class="actions">{props.actions}</div>
       </header>
       {props.children}
@@ -120,15 +127,15 @@ export function Facts(props: {
 
 export function PathLink({ path }: { path: string }): VNode {
   return (
-    <a class="mono" href={linkTo('tree', path)} title={printable(path)}>
-      {shortPath(path)}
+    <a class="mono path" href={linkTo('tree', path)} title={printable(path)}>
+      {breakable(shortPath(path))}
     </a>
   );
 }
 
 export function SessionLink({ id }: { id: string }): VNode {
   return (
-    <a class="mono" href={linkTo('sessions', id)}>
+    <a class="mono unbroken" href={linkTo('sessions', id)}>
       {id}
     </a>
   );

@@ -28,7 +28,7 @@ export function ThemeButton(): VNode {
   return (
     <Button onClick={cycle}>
       <Icon name="theme" />
-      Theme: {theme}
+      <span class="wide-only">Theme: {theme}</span>
     </Button>
   );
 }

@@ -45,7 +45,7 @@ export const ROUTE_NOTES: Readonly<Record<string, string>> = {
   'GET /locks': 'The holders and waiters are inferred from ephemeral sequential znodes.',
   'GET /busiest': 'Returns the 20 paths with the most requests in the sample.',
   'GET /largest':
-    'Returns the 20 paths with the most data, and the 20 with the most children. `byMemory` and `bySession` are estimated from a random sample of the tree.',
+    'Returns the 20 paths with the most data, and the 20 with the most children. `byMemory` and `bySession` count every znode of a tree of up to 20,000 znodes, and are estimated from a random sample of a larger one.',
   'GET /top': 'See [Find the load](status.md#find-the-load).',
   'GET /tenants': 'See [Share an ensemble](../operating/tenants.md).',
   'GET /restrictions': 'See [Refusals and delays](tenant-policy.md#refusals-and-delays).',
