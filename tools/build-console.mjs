@@ -41,6 +41,8 @@ export async function buildConsole() {
     .map(read)
     .join('\n')
     .replace(/\/\*.*?\*\//gs, '')
+    // The charts use neither uPlot's title nor its legend.
+    .replace(/\.u-(title|legend|inline|series)[^{}]*\{[^}]*\}/g, '')
     .replace(/([{};,])\s*\n\s*/g, '$1')
     .replace(/([{;][\w-]+:) | (?=\{)|;(?=\})/g, '$1');
   writeFileSync('dist/console/console.css', css);
