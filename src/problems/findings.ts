@@ -76,7 +76,7 @@ export const FINDINGS = {
   ],
   'limited-checks': [
     'note',
-    'Add hlth to 4lw.commands.whitelist, and upgrade servers that do not have it.',
+    'Run "quoll status --data-dir DIR" on a server of version 0.10.0 or later, or pass the super user\'s credentials. Or add hlth and mbrs to 4lw.commands.whitelist, and upgrade servers that do not have them.',
   ],
   'feature-level-will-rise': [
     'note',

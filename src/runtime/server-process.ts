@@ -16,6 +16,7 @@ import { beginArchiveCommand } from './operator/begin-archive.ts';
 import { clientCommands } from './operator/clients.ts';
 import { ConnectionShedder } from './operator/connection-shedder.ts';
 import { OperatorDispatcher } from './operator/dispatcher.ts';
+import { healthCommand } from './operator/health.ts';
 import { transferCommand } from './operator/transfer-leadership.ts';
 import type { RoleRunner } from './role-runner.ts';
 import { addSampledConditions } from './sampled-conditions.ts';
@@ -84,6 +85,7 @@ export class ServerProcess implements RunningServer {
       ...this.lineage.table,
       ...new ConnectionShedder(io, this.status).table,
       ...clientCommands(this.status),
+      ...healthCommand(this.status),
       ...transferCommand(() => this.runner?.instance?.member?.leaderTransfer ?? null),
       ...beginArchiveCommand(() => this.runner?.instance?.archiver ?? null),
     });

@@ -7,7 +7,15 @@ import { framed, onFrames, TcpProxy } from '../../src/test-kit/tcp-proxy.test-he
 /** `drop` and `loseReply` end the connection: before the server gets the write, or afterwards. */
 export type Treatment = 'pass' | 'drop' | 'loseReply';
 
-const READING = ['status', 'shed-progress', 'top', 'large-messages', 'sessions', 'plan-recovery'];
+const READING = [
+  'status',
+  'health',
+  'shed-progress',
+  'top',
+  'large-messages',
+  'sessions',
+  'plan-recovery',
+];
 
 /** Passes the client protocol to a server on this machine, and asks what to do with each write. */
 export class WriteRelay {

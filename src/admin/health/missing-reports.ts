@@ -13,7 +13,7 @@ export function missingReportsText(poll: EnsemblePoll): string | null {
     .filter(({ error }) => error !== undefined);
   const parts = [
     withoutWord.length > 0 &&
-      `no report from ${serversText(withoutWord)}; add hlth to 4lw.commands.whitelist`,
+      `no report from ${serversText(withoutWord)}; pass --data-dir DIR on a server, or add hlth to 4lw.commands.whitelist`,
     unanswered.length > 0 &&
       `no answer from ${serversText(unanswered)}; pass a reachable address of each in --server`,
   ];

@@ -7,10 +7,11 @@ import { resolveTarget } from '../connection/admin-target.ts';
 import { loadConnection, loadEnsembleConnection } from '../connection/load.ts';
 import { addConnectionOptions, type ConnectionArguments } from '../connection/options.ts';
 import { serversOption } from '../connection/servers.ts';
+import { asOperatorOf } from '../status/as-operator.ts';
 import { guardsText, hasHiddenGuard, readGuards } from '../status/guards.ts';
 import { statusHost } from '../status/host.ts';
 import { largeMessagesText, readLargeMessages } from '../status/large-messages.ts';
-import { pollEnsemble } from '../status/poll.ts';
+import { pollAsOperator } from '../status/operator-poll.ts';
 import { reportOf, reportText } from '../status/report.ts';
 
 const EXIT_CODES = { healthy: 0, unavailable: 1, degraded: 4 } as const;
@@ -29,7 +30,10 @@ export function registerStatus(program: Command, { terminal, setExitCode }: Comm
     .command('status')
     .description('check the health of every server of an ensemble')
     .addOption(serversOption())
-    .option('--data-dir <dir>', 'the dataDir of a server on this machine, to see hidden paths')
+    .option(
+      '--data-dir <dir>',
+      'the dataDir of a server on this machine, to see hidden paths and reports',
+    )
     .option('--json', 'print JSON');
   addConnectionOptions(command)
     .addHelpText('after', HELP)
@@ -43,10 +47,11 @@ export function registerStatus(program: Command, { terminal, setExitCode }: Comm
         const servers = isNamed ? args.server : target.server;
         const { hosts } = parseConnectString(servers);
         const host = statusHost(await loadEnsembleConnection(args, hosts));
-        const report = reportOf(await pollEnsemble(host, hosts));
         const operator = { ...args, ...given };
+        const asOperator = asOperatorOf(target, connection, operator);
+        const report = reportOf(await pollAsOperator(host, hosts, asOperator));
         const guards = await readGuards(report, target, connection, operator);
-        const largeMessages = await readLargeMessages(report, target, connection, operator);
+        const largeMessages = await readLargeMessages(report, asOperator);
         const hasHiddenGuards = hasHiddenGuard(report, guards);
         terminal.out(
           args.json

@@ -20,7 +20,8 @@ const DEFAULTS: Record<Draft['defaults'], Readonly<Record<string, string>>> = {
   bitnami: {
     tickTime: '2000',
     'admin.enableServer': 'true',
-    '4lw.commands.whitelist': 'srvr,mntr',
+    // Bitnami's two words, and those that `quoll status` needs.
+    '4lw.commands.whitelist': 'srvr,mntr,hlth,mbrs',
   },
   confluent: { tickTime: '3000', 'admin.enableServer': 'true' },
 };

@@ -46,6 +46,8 @@ const TRANSLATIONS: [Env, Expected][] = [
     { ZOOKEEPER_SERVERS: 'a:1:2', ZOOKEEPER_SERVER_ID: '1', ZOO_STANDALONE_ENABLED: 'false' },
     { 'server.1': 'a:1:2', clientPort: '2181' },
   ],
+  [BITNAMI, { '4lw.commands.whitelist': 'srvr,mntr,hlth,mbrs' }],
+  [{ ...BITNAMI, ZOO_4LW_COMMANDS_WHITELIST: 'ruok' }, { '4lw.commands.whitelist': 'ruok' }],
   [AUTH, { sessionRequireClientSASLAuth: 'true' }],
   [
     { ...AUTH, ZOO_CFG_sessionRequireClientSASLAuth: '\n' },

@@ -17,8 +17,7 @@ import {
 import { clientAddresses, ownAddress } from '../defaults/addresses.ts';
 import { tlsDefaults } from '../defaults/tls.ts';
 import { statusHost } from '../status/host.ts';
-import { parseMembership } from '../status/poll.ts';
-import { probeAny, probeSeed, type StatusHost } from '../status/probe.ts';
+import { parseMembership, probeAny, probeSeed, type StatusHost } from '../status/probe.ts';
 
 /** Allows for two lost packets on the way to a far site. */
 const SILENCE_MS = 5_000;

@@ -1,17 +1,11 @@
 import type { EnsemblePoll, PolledMember, ProbeResult } from '../../admin/health/facts.ts';
 import { addressText } from '../../base/format.ts';
-import { parseProperties } from '../../base/properties.ts';
 import { joinedIn } from '../../client/member-list.ts';
 import type { Peer } from '../../io/network.ts';
-import {
-  type EnsembleText,
-  isVoter,
-  type NamedServer,
-  parseEnsemble,
-} from '../../protocol/ensemble-text.ts';
+import { isVoter, type NamedServer } from '../../protocol/ensemble-text.ts';
 import { isLoopbackHost, isWildcardHost } from '../../protocol/server-line.ts';
 import { parseMembers } from './members.ts';
-import { field, probe, probeAny, probeSeed, type StatusHost } from './probe.ts';
+import { field, parseMembership, probe, probeAny, probeSeed, type StatusHost } from './probe.ts';
 
 const PARALLEL_MAX = 64;
 
@@ -36,11 +30,6 @@ export async function pollEnsemble(
 function bestSource(probes: readonly ProbeResult[]): ProbeResult | undefined {
   const known = probes.filter(({ membership }) => membership);
   return known.find(({ mode }) => mode === 'leader') ?? known.find(({ mode }) => mode) ?? known[0];
-}
-
-export function parseMembership(text = ''): EnsembleText | null {
-  const parsed = parseEnsemble(parseProperties(text).lines.map(({ key, value }) => [key, value]));
-  return 'key' in parsed || parsed.servers.length === 0 ? null : parsed;
 }
 
 async function expand(
@@ -99,7 +88,9 @@ async function expand(
   const dynamic = [...distinct, ...gossiped].map(
     (one): PolledMember => ({ ...one, id: undefined, isDynamic: true }),
   );
-  const { electionSize = 0, writeSize = 0 } = health?.ensemble ?? {};
+  // Only a server's own report has the quorum sizes.
+  const reported = health ?? named.find((one) => one.health)?.health;
+  const { electionSize = 0, writeSize = 0 } = reported?.ensemble ?? {};
   const others = [...unmatched].flatMap((seed) => {
     if (isOtherEnsemble(seed, source)) return [asOtherEnsemble(seed)];
     return named.some(({ id }) => id === seed.id) ? [] : [seed];

@@ -3,7 +3,9 @@ import { lostDirectoryIn } from '../../admin/four-letter/lost-directory.ts';
 import type { ProbeResult } from '../../admin/health/facts.ts';
 import { errorOf } from '../../base/error-of.ts';
 import { parseBoundedJson } from '../../base/json-size.ts';
+import { parseProperties } from '../../base/properties.ts';
 import type { Peer } from '../../io/network.ts';
+import { type EnsembleText, parseEnsemble } from '../../protocol/ensemble-text.ts';
 import { REASONS } from '../../server/service/reasons.ts';
 import {
   type Condition,
@@ -144,15 +146,28 @@ async function askStandardWords(
   };
 }
 
-/** Like `probe`, but opens a session if no word reports the membership. */
+/**
+ * Like `probe`, but opens a session if no word reports the membership. The top byte of its id tells
+ * which member this is, which would otherwise be listed again under the address in its server line.
+ */
 export async function probeSeed(host: StatusHost, peer: Peer): Promise<ProbeResult> {
   const found = await probe(host, peer);
   if (found.membership !== undefined || (found.mode ?? 'standalone') === 'standalone') return found;
   const config = await host.readConfig(peer).catch(() => null);
   if (config === null) return found;
-  // ZooKeeper puts the server's id in the top byte of its session ids.
-  const id = found.version?.includes('quoll')
-    ? undefined
-    : Number(BigInt.asUintN(8, config.sessionId >> 56n));
+  const topByte = Number(BigInt.asUintN(8, config.sessionId >> 56n));
+  const id = found.version?.includes('quoll') ? memberWith(topByte, config.text) : topByte;
   return { ...found, id, membership: config.text };
+}
+
+/** The member whose session ids begin with this byte. A dynamic observer's begin with 0. */
+function memberWith(topByte: number, membership: string): number | undefined {
+  const ids = (parseMembership(membership)?.servers ?? []).map(({ id }) => id);
+  const matching = ids.filter((id) => id % 256 === topByte);
+  return topByte !== 0 && matching.length === 1 ? matching[0] : undefined;
+}
+
+export function parseMembership(text = ''): EnsembleText | null {
+  const parsed = parseEnsemble(parseProperties(text).lines.map(({ key, value }) => [key, value]));
+  return 'key' in parsed || parsed.servers.length === 0 ? null : parsed;
 }

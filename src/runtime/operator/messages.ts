@@ -1,4 +1,6 @@
 import type { ServerLargeMessage, SessionList, Top } from '../../admin/activity/report.ts';
+import type { HealthReport } from '../../admin/four-letter/health.ts';
+import type { PolledMember } from '../../admin/health/facts.ts';
 import type { EnsembleConflict } from '../../admin/status.ts';
 import type { ArchiveComparison } from '../../archive/compare.ts';
 import type { Transferred } from '../../cluster/leadership/transfer.ts';
@@ -13,6 +15,7 @@ export type OperatorCommand =
   | { readonly command: 'status'; readonly keep?: Keep }
   | { readonly command: 'shed'; readonly percent: number; readonly overSeconds: number }
   | { readonly command: 'shed-progress' }
+  | { readonly command: 'health' }
   | { readonly command: 'top' }
   | { readonly command: 'large-messages' }
   | { readonly command: 'sessions'; readonly match: string }
@@ -91,7 +94,17 @@ export interface ShedProgress {
   readonly isRunning: boolean;
 }
 
+/** Servers up to version 0.9.0 do not know the request. */
+export interface OperatorHealth {
+  /** The server's answers to these two words. */
+  readonly hlth: HealthReport;
+  readonly mbrs: string;
+  /** What the members report on their quorum ports. Empty if the server cannot ask them. */
+  readonly members: readonly PolledMember[];
+}
+
 export interface OperatorResults {
+  readonly health: OperatorHealth;
   readonly status: OperatorStatus;
   readonly 'plan-recovery': QuorumRecoveryReport;
   readonly recover: OperatorStatus;
