@@ -35,6 +35,12 @@ const libraries = {
 };
 /** Of these libraries, only what the file exports is bundled, and minified. */
 const subsets = { '@aws-sdk/client-s3': 'tools/s3-entry.mjs', yaml: 'tools/yaml-entry.mjs' };
+/** Packages that the subset of another library exports too. */
+const included = {
+  '@aws-sdk/credential-provider-http': 'lib/s3',
+  '@aws-sdk/credential-provider-ini': 'lib/s3',
+  '@smithy/credential-provider-imds': 'lib/s3',
+};
 /** koffi's ES module hides its `require` calls from bundlers, ours and those of users. */
 const inputs = { koffi: 'node_modules/koffi/index.cjs' };
 const constants = {
@@ -46,7 +52,7 @@ const bundles = { './http.ts': 'http', '../../entry/problems.ts': 'problems' };
 const separateFiles = {
   name: 'separate-files',
   resolveDynamicImport(id) {
-    const name = bundles[id] ?? libraries[id];
+    const name = bundles[id] ?? libraries[id] ?? included[id];
     return name === undefined ? null : { id: `./${name}.cjs`, external: true };
   },
 };

@@ -1,4 +1,4 @@
-// The part of the AWS SDK that src/io/node/s3/s3-store.ts uses. The build leaves out the rest.
+// The part of the AWS SDK that src/io/node/s3 uses. The build leaves out the rest.
 export {
   DeleteObjectCommand,
   GetObjectCommand,
@@ -7,3 +7,6 @@ export {
   PutObjectCommand,
   S3Client,
 } from '@aws-sdk/client-s3';
+export { fromHttp } from '@aws-sdk/credential-provider-http';
+export { fromIni } from '@aws-sdk/credential-provider-ini';
+export { fromInstanceMetadata } from '@smithy/credential-provider-imds';

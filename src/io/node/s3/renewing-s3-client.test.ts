@@ -3,7 +3,8 @@ import { mkdtempSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:http';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { expect, it, onTestFinished, vi } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import { freePort } from '../../../test-kit/running-server.test-helper.ts';
 import { S3Store } from './s3-store.ts';
 
 const profile = (id: string) =>
@@ -15,12 +16,21 @@ const profile = (id: string) =>
  */
 async function start() {
   const directory = mkdtempSync(join(tmpdir(), 'quoll-aws-'));
-  const site = { validKey: 'MONDAY', connections: 0, isStsDown: false, failures: [] as string[] };
+  const site = {
+    validKey: 'MONDAY',
+    connections: 0,
+    isStsDown: false,
+    failures: [] as string[],
+    /** Replaces the answer to every request for credentials. */
+    refusal: null as [status: number, body: string] | null,
+  };
   const server = createServer(async (request, response) => {
     const { method, url, headers } = request;
     const form = new URLSearchParams((await request.toArray()).join(''));
     const Expiration = new Date(Date.now() + 3_600_000).toISOString();
-    if (url === '/latest/api/token' || url?.endsWith('/security-credentials/')) {
+    if (site.refusal !== null && url !== '/latest/api/token') {
+      response.writeHead(site.refusal[0]).end(site.refusal[1]);
+    } else if (url === '/latest/api/token' || url?.endsWith('/security-credentials/')) {
       response.end('role');
     } else if (url === '/container' || url?.endsWith('/security-credentials/role')) {
       response.end(
@@ -146,4 +156,88 @@ it('leaves the role as soon as a file that was half written at the start is comp
   write('AWS_SHARED_CREDENTIALS_FILE', profile('MONDAY'));
   site.validKey = 'MONDAY';
   await expect(put()).resolves.toBeUndefined();
+});
+
+describe('a role', () => {
+  const TOKEN = 'PRIVATE-TOKEN';
+  const ARN = 'arn:aws:iam::1:role/backup';
+  const AGENT = "the container's agent (AWS_CONTAINER_CREDENTIALS_FULL_URI)";
+  const INSTANCE = 'the instance metadata service';
+  const WEB = 'the web identity (AWS_WEB_IDENTITY_TOKEN_FILE)';
+  const DENIED = JSON.stringify({ Code: 'AccessDenied', Message: `${TOKEN} is not trusted` });
+  const STS_DENIED = `<ErrorResponse><Error><Code>AccessDenied</Code><Message>${TOKEN}</Message></Error></ErrorResponse>`;
+  const ROLES = {
+    instance: () => vi.stubEnv('AWS_EC2_METADATA_DISABLED', 'false'),
+    task({ endpoint }) {
+      vi.stubEnv('AWS_CONTAINER_CREDENTIALS_FULL_URI', `${endpoint}/container`);
+      vi.stubEnv('AWS_CONTAINER_AUTHORIZATION_TOKEN', TOKEN);
+    },
+    pod({ endpoint, write }) {
+      vi.stubEnv('AWS_CONTAINER_CREDENTIALS_FULL_URI', `${endpoint}/container`);
+      write('AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE', TOKEN);
+    },
+    web({ write }) {
+      vi.stubEnv('AWS_ROLE_ARN', ARN);
+      write('AWS_WEB_IDENTITY_TOKEN_FILE', TOKEN);
+    },
+  };
+
+  async function failureOf({ put }): Promise<string> {
+    const { message } = await put().catch((error: Error) => error);
+    expect(message).not.toContain('PRIVATE');
+    return message;
+  }
+
+  it.each(Object.keys(ROLES))('of the kind %s signs requests', async (kind) => {
+    const mock = await start();
+    ROLES[kind](mock);
+    mock.site.validKey = kind === 'instance' ? 'INSTANCE' : TOKEN;
+    await expect(mock.put()).resolves.toBeUndefined();
+  });
+
+  it.for([
+    ['pod', 400, DENIED, `${AGENT}: HTTP 400: AccessDenied: [redacted] is not trusted`],
+    ['task', 500, TOKEN, `${AGENT}: HTTP 500`],
+    ['task', 200, '{}', `${AGENT}: it gave no valid credentials`],
+    ['task', 200, TOKEN, `${AGENT}: its answer is not JSON`],
+    ['instance', 404, '', `${INSTANCE}: HTTP 404; on EC2, check the instance's role`],
+    ['web', 403, STS_DENIED, `${WEB}: AccessDenied (HTTP 403): [redacted]`],
+  ] as const)(
+    'of the kind %s names its source and status %i',
+    { timeout: 30_000 },
+    async ([kind, status, body, text]) => {
+      const mock = await start();
+      ROLES[kind](mock);
+      mock.site.refusal = [status, body];
+      expect(await failureOf(mock)).toContain(`no AWS credentials from ${text}`);
+    },
+  );
+
+  it.each([
+    ['AWS_CONTAINER_CREDENTIALS_FULL_URI', AGENT],
+    ['AWS_EC2_METADATA_SERVICE_ENDPOINT', INSTANCE],
+  ])('says that nothing listens at %s', { timeout: 30_000 }, async (variable, source) => {
+    const mock = await start();
+    vi.stubEnv(variable, `http://127.0.0.1:${await freePort()}`);
+    ROLES.instance();
+    expect(await failureOf(mock)).toContain(`${source}: cannot connect (ECONNREFUSED)`);
+  });
+
+  it.each([
+    ['AWS_ROLE_ARN', ARN, 'AWS_ROLE_ARN is set, but AWS_WEB_IDENTITY_TOKEN_FILE is not'],
+    ['AWS_SECRET_ACCESS_KEY', TOKEN, 'AWS_SECRET_ACCESS_KEY is set, but AWS_ACCESS_KEY_ID is not'],
+    ['AWS_PROFILE', 'ops', 'from the profile "ops" (AWS_PROFILE): it is missing or incomplete'],
+  ])('says what is missing beside %s', async (variable, value, text) => {
+    const mock = await start();
+    vi.stubEnv(variable, value);
+    expect(await failureOf(mock)).toContain(text);
+  });
+
+  it('does not quote a credential_process that fails', async () => {
+    const mock = await start();
+    mock.write('AWS_CONFIG_FILE', `[default]\ncredential_process=echo ${TOKEN} >&2 && exit 1\n`);
+    expect(await failureOf(mock)).toContain(
+      'default AWS profile: its credential_process has failed',
+    );
+  });
 });

@@ -3,6 +3,7 @@ import { homedir } from 'node:os';
 import { join } from 'node:path';
 import type { S3Client } from '@aws-sdk/client-s3';
 import { errorOf } from '../../../base/error-of.ts';
+import { credentialsOf } from './credentials.ts';
 import { describeS3Error } from './s3-errors.ts';
 
 /** A failed lookup can take seconds, for which requests wait. */
@@ -94,7 +95,7 @@ export class RenewingS3Client {
    */
   private async replaceClient(fileCount: number, isRejected: boolean): Promise<void> {
     const candidate = this.create(this.client);
-    const isProfile = isFromProfile(await candidate.config.credentials());
+    const isProfile = isFromProfile(await credentialsOf(candidate));
     if (this.source?.isProfile && !isProfile && !(isRejected && fileCount < this.source.fileCount))
       throw new Error('the profile in the AWS credentials or config file is missing or incomplete');
     this.client = candidate;

@@ -34,35 +34,51 @@ const BUSY_CODES: readonly string[] = [
 
 type SdkError = Error & { code?: string; $metadata?: { httpStatusCode?: number } };
 
+/** A failed lookup of the credentials, explained for the user. `cause` is the SDK's error. */
+export class CredentialsError extends Error {
+  constructor(message: string, cause: Error) {
+    super(message, { cause });
+  }
+}
+
+function sdkErrorOf(thrown: unknown): SdkError {
+  return errorOf(thrown instanceof CredentialsError ? thrown.cause : thrown);
+}
+
 /** Undefined unless the store has answered. */
 export function statusOf(thrown: unknown): number | undefined {
-  return (errorOf(thrown) as SdkError).$metadata?.httpStatusCode;
+  return sdkErrorOf(thrown).$metadata?.httpStatusCode;
 }
 
 /** Whether a connection has failed, or the store or its proxy has asked for a later attempt. */
 export function isTransient(thrown: unknown): boolean {
-  const { name, code }: SdkError = errorOf(thrown);
+  const { name, code } = sdkErrorOf(thrown);
   const status = statusOf(thrown) ?? 0;
   return (
     BUSY_CODES.includes(name) || NETWORK_CODES.test(code ?? '') || BUSY_STATUSES.includes(status)
   );
 }
 
-/**
- * The error's code and the store's explanation, which may quote the request with its credentials.
- * A credential provider's text is dropped, because it may quote a file or a reply.
- */
+/** The error's code and the store's explanation, which may quote the request with its secrets. */
 export function describeS3Error(thrown: unknown, secrets: readonly (string | undefined)[]): string {
   const { name, message, code }: SdkError = errorOf(thrown);
+  if (thrown instanceof CredentialsError) return redacted(message, secrets);
+  // The SDK looks the credentials up again while it signs. A provider's text may quote a file.
   if (name === 'CredentialsProviderError')
     return 'no AWS credentials were found; set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY';
   const status = statusOf(thrown);
   // The SDK's own texts for a reply without a message, and for one that is not XML.
   const isExplained = !['', name, 'UnknownError'].includes(message) && !/\$response/.test(message);
-  let text =
+  const text =
     status === undefined
       ? message || code || name
       : `${name} (HTTP ${status})${isExplained ? `: ${message}` : ''}`;
+  return redacted(text, secrets);
+}
+
+/** One line without the given secrets, signatures and tokens. */
+export function redacted(quoted: string, secrets: readonly (string | undefined)[]): string {
+  let text = quoted;
   for (const secret of secrets) {
     if (secret === undefined || secret.length < SECRET_CHARS_MIN) continue;
     text = text.replaceAll(secret, HIDDEN).replaceAll(encodeURIComponent(secret), HIDDEN);

@@ -10,6 +10,7 @@ import {
   type VersionPage,
   type VersionPosition,
 } from '../../object-store.ts';
+import { credentialsOf } from './credentials.ts';
 import { proxyAgent } from './https-proxy.ts';
 import { RenewingS3Client } from './renewing-s3-client.ts';
 import { S3Download } from './s3-download.ts';
@@ -168,7 +169,7 @@ export class S3Store implements ObjectStore {
       const done = this.opened.then(async ({ sdk, clients }) => {
         const client = await clients.current();
         // The client caches them, so the request is signed with these.
-        const { secretAccessKey, sessionToken } = await client.config.credentials();
+        const { secretAccessKey, sessionToken } = await credentialsOf(client);
         secrets.push(secretAccessKey, sessionToken);
         return run(sdk, client, { abortSignal: signal }).catch((error: unknown) => {
           clients.noteFailure(error);
