@@ -93,7 +93,8 @@ it('describes every metric that the dashboard charts', () => {
   const isKnown = (name: string) =>
     [name, name.replace(/_(bucket|count|sum)$/, '')].some((one) => describedAs(one) !== undefined);
   expect(names).toContain('quoll_fsync_duration_seconds_bucket');
-  expect(names.filter((name) => !isKnown(name))).toEqual([]);
+  // Prometheus itself adds `up` to each target.
+  expect(names.filter((name) => !isKnown(name))).toEqual(['up']);
 });
 
 it.each([

@@ -153,5 +153,56 @@ export async function dashboard() {
     input_series: [{ series: withTarget(name), values: '0+1x20' }],
     promql_expr_test: [{ expr: `count(${call})`, eval_time: '10m30s', exp_samples }],
   }));
+  tests.push(...outages(panels));
   await run(['promtool', 'test', 'rules', writeJson('dashboard.json', { tests })]);
+}
+
+/** A server that is down reports no reason, and a pod that is gone has not even the series `up`. */
+function outages(panels) {
+  const queryOf = (title) =>
+    panels
+      .find((panel) => panel.title === title)
+      .targets[0].expr.replaceAll('$job', 'zk')
+      .replaceAll('$instance', '.*');
+  const running = (instance, more = {}) =>
+    Object.entries({ up: 1, quoll_serving: 1, ...more }).map(([name, value]) => ({
+      series: `${name}{job="zk",instance="${instance}"}`,
+      values: `${value}x10`,
+    }));
+  const leader = (synced_followers) => running('a', { synced_followers, quorum_size: 3 });
+  const down = (instance) => ({ series: `up{job="zk",instance="${instance}"}`, values: '0x10' });
+  const warning = (instance, reason) =>
+    `{instance="${instance}",reason="${reason}",severity="warning"}`;
+  const noService = '{reason="no-service",severity="error"}';
+  const cases = [
+    [[leader(2), running('b'), running('c')], 3, []],
+    [
+      [leader(1), running('b'), down('c')],
+      2,
+      [warning('c', 'unreachable'), warning('a', 'lagging')],
+    ],
+    [[leader(1), running('b')], 2, [warning('a', 'lagging')]],
+    [
+      [down('a'), down('b')],
+      0,
+      [warning('a', 'unreachable'), warning('b', 'unreachable'), noService],
+    ],
+    [[], 0, [noService]],
+  ];
+  return cases.map(([series, serving, problems]) => ({
+    interval: '1m',
+    input_series: series.flat(),
+    promql_expr_test: [
+      {
+        expr: queryOf('Servers serving'),
+        eval_time: '5m',
+        exp_samples: [{ labels: '{}', value: serving }],
+      },
+      {
+        expr: `count without () (${queryOf('Current problems')})`,
+        eval_time: '5m',
+        exp_samples: problems.map((labels) => ({ labels, value: 1 })),
+      },
+    ],
+  }));
 }
