@@ -5,7 +5,7 @@ import type { EnsembleConfig, ServerConfig } from '../config/server-config.ts';
 import type { Recovered } from '../datadir/recover.ts';
 import type { Clock } from '../io/clock.ts';
 import { type Logger, silentLogger } from '../io/logger.ts';
-import type { LoopLoad } from '../io/loop-load.ts';
+import type { LoopLoad, PauseListener } from '../io/loop-load.ts';
 import type { Stream } from '../io/network.ts';
 import { checksIn } from '../io/schedule.ts';
 import { startTask } from '../io/scheduler.ts';
@@ -35,6 +35,7 @@ import type { EnsemblePoll } from './health/facts.ts';
 import { clientPortUsage, type LimitUsage, tlsUsage } from './limit-usage.ts';
 import { LatencyHistograms } from './metrics/latency-histograms.ts';
 import type { OperatorActions } from './operator-actions.ts';
+import { PauseLogger } from './pause-logger.ts';
 import { type ReplicaFacts, replicaFacts } from './replica-facts.ts';
 import type { StopVerdict } from './safe-to-stop.ts';
 import type { SequenceOverflowMonitor } from './sequence-overflow-monitor.ts';
@@ -68,7 +69,7 @@ export interface MeasuredDirectory {
 export interface ProcessProbe {
   measureDirectory(directory: string): MeasuredDirectory;
   /** Null if it is not measured. */
-  measureLoopDelay(clock: Clock): (LoopDelay & { stop(): void }) | null;
+  measureLoopDelay(clock: Clock, pauses: PauseListener): (LoopDelay & { stop(): void }) | null;
   /** Its result reports the load since the previous call. Absent: it is not measured. */
   measureLoopLoad?(): () => LoopLoad;
   environment(): readonly (readonly [key: string, value: string])[];
@@ -205,7 +206,15 @@ export class ProcessStatus implements ServerStatus {
       this.sample();
       this.log.update(this.service());
     });
-    this.loopDelay = process.measureLoopDelay(clock);
+    const pauses = new PauseLogger(clock, logger);
+    this.loopDelay = process.measureLoopDelay(clock, {
+      // A shorter pause causes no election.
+      fromMs: config.timeouts.election.normalMs,
+      onPause: (pausedMs) => {
+        // Loading a snapshot blocks the event loop too.
+        if (this.phase === 'running') pauses.note(pausedMs);
+      },
+    });
   }
 
   get uptimeMs(): number {

@@ -47,7 +47,7 @@ export type { RunningServer };
 
 const PROCESS: ProcessProbe = {
   measureDirectory: (directory) => new DirectorySize(directory),
-  measureLoopDelay: (clock) => new NodeLoopDelay(clock),
+  measureLoopDelay: (clock, pauses) => new NodeLoopDelay(clock, pauses),
   measureLoopLoad,
   environment: environmentEntries,
   openFileDescriptors,

@@ -106,6 +106,8 @@ export interface DirectoryLease {
 export interface DirectoryLock {
   /** Only where other hosts may share the directory. */
   readonly lease?: DirectoryLease | undefined;
+  /** The previous holder ended without releasing it. */
+  readonly wasAbandoned?: boolean;
   release(): Promise<void>;
 }
 

@@ -8,5 +8,11 @@ export interface LoopLoad {
   readonly freeCores: number;
 }
 
+/** Is told when the event loop has not run for `fromMs` or longer. */
+export interface PauseListener {
+  readonly fromMs: number;
+  onPause(pausedMs: number): void;
+}
+
 /** Above this share of busy time, requests queue for the event loop. */
 export const LOOP_SATURATED = 0.9;

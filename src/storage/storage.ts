@@ -53,6 +53,8 @@ import type { UndoHistoryShortfall } from './undo/undo-shortfall-monitor.ts';
 
 const SCRUB_BYTES_PER_SECOND = 1_048_576;
 const WARN_EVERY_MS = 60_000;
+const ABANDONED_LOCK =
+  'the previous process did not stop cleanly: it did not release the lock on the data directory; if its log ends without an error, it was killed or its machine failed';
 const UNREADABLE_ADVICE =
   'Start the version that wrote it. If this version wrote it, keep a copy of the data directory and report a bug';
 
@@ -71,6 +73,7 @@ export async function openStorage(disk: Disk, options: StorageOptions): Promise<
   const locks: DirectoryLock[] = [];
   try {
     locks.push(await disk.lock(paths.own));
+    if (locks[0]?.wasAbandoned) options.logger.warn({ directory: paths.own }, ABANDONED_LOCK);
     if (paths.logParent !== paths.own) locks.push(await disk.lock(paths.logParent));
     return await openLocked(disk, options, paths, locks);
   } catch (error) {

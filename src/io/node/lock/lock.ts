@@ -48,10 +48,11 @@ export async function lockDirectory(
     const names = await readdir(directory);
     // A process that probed our socket between bind and listen has removed it, and goes on.
     if (![...own.keys()].every((name) => names.includes(name))) throw locked(directory, 'unknown');
-    await removeStale(directory, host, names.filter((name) => !own.has(name)).flatMap(parseClaim));
+    const others = names.filter((name) => !own.has(name)).flatMap(parseClaim);
+    await removeStale(directory, host, others);
     await lease?.confirm();
     lease?.enforce();
-    return { release, lease: lease ?? undefined };
+    return { release, lease: lease ?? undefined, wasAbandoned: others.length > 0 };
   } catch (error) {
     await release();
     if (error instanceof DiskError) throw error;

@@ -5,7 +5,9 @@ import { NodeLoopDelay, readLoop } from './loop-delay.ts';
 function setUp() {
   const clock = new SimClock();
   const loop = { busyMs: 0, turns: 0, samples: 0 };
-  const delay = new NodeLoopDelay(clock, () => {
+  const pauses: number[] = [];
+  const listener = { fromMs: 800, onPause: (ms: number) => pauses.push(ms) };
+  const delay = new NodeLoopDelay(clock, listener, () => {
     loop.samples++;
     const atMs = clock.monotonicMs();
     return { atMs, idleMs: atMs - loop.busyMs, turns: loop.turns };
@@ -20,7 +22,7 @@ function setUp() {
     return loop.samples;
   };
   run(1_000);
-  return { delay, loop, run };
+  return { delay, loop, run, pauses };
 }
 
 it('shows a stall between two samples of an idle loop, until it is reset', () => {
@@ -33,6 +35,15 @@ it('shows a stall between two samples of an idle loop, until it is reset', () =>
   expect(delay.quantileUs(0.999)).toBe(70_000);
   delay.reset();
   expect([delay.maxUs, delay.quantileUs(0.5)]).toEqual([0, 0]);
+});
+
+it('reports a stall only from the given length', () => {
+  const { loop, run, pauses } = setUp();
+  for (const ms of [300, 10_010]) {
+    loop.busyMs += ms;
+    run(1_000);
+  }
+  expect(pauses).toEqual([10_000]);
 });
 
 it('samples every 10 ms only under load, and takes many short turns for no stall', () => {

@@ -1,5 +1,6 @@
 import { performance } from 'node:perf_hooks';
 import { Histogram } from '../../../base/summary.ts';
+import type { PauseListener } from '../../loop-load.ts';
 import { GRID_MS, SCHEDULE } from '../../schedule.ts';
 import { type PeriodicTask, type SchedulerClock, schedulerOf } from '../../scheduler.ts';
 
@@ -25,9 +26,11 @@ export class NodeLoopDelay {
   private readonly task: PeriodicTask;
   /** The start of the interval over which the loop's busy time is measured. */
   private since: LoopReading;
+  private readonly pauses: PauseListener;
   private readonly read: () => LoopReading;
 
-  constructor(clock: SchedulerClock, read: () => LoopReading = readLoop) {
+  constructor(clock: SchedulerClock, pauses: PauseListener, read: () => LoopReading = readLoop) {
+    this.pauses = pauses;
     this.read = read;
     this.since = read();
     this.task = schedulerOf(clock).start('loopDelay', () => this.sample());
@@ -58,6 +61,7 @@ export class NodeLoopDelay {
     const isOneStall = task.hasSlept && loop.turns - since.turns <= IDLE_TURNS_MAX;
     const lateMs = Math.min(task.lateMs, elapsedMs);
     const delayMs = Math.max(lateMs, isOneStall ? busyMs - SAMPLE_MS : 0);
+    if (delayMs >= this.pauses.fromMs) this.pauses.onPause(delayMs);
     // A stall is one sample at any rate. A normal sample also stands for those that were skipped.
     const skipped = task.takeSkipped();
     this.delaysUs.recordTimes(Math.round(1_000 * delayMs), delayMs < SAMPLE_MS ? 1 + skipped : 1);
