@@ -445,7 +445,9 @@ function sampledConditionsOf(instance: InstanceSource): Condition[] {
 }
 
 function withMoreFree(volume: Volume | null | undefined, bytes: number): Volume[] {
-  return volume == null ? [] : [{ ...volume, freeBytes: volume.freeBytes + bytes }];
+  return volume == null
+    ? []
+    : [{ ...volume, freeBytes: volume.freeBytes + bytes, historyBytes: bytes }];
 }
 
 /** Like ZooKeeper's, the directories are those below the configured ones that hold the files. */

@@ -64,7 +64,9 @@ function* oneWayFindings({ members, quorum }: EnsemblePoll): Generator<HealthFin
     quorum?.voters.some((one) => one.id === id) === true;
   const reaches = (from: PolledMember, to: PolledMember): boolean | undefined =>
     from.health?.connectedTo?.some((id) => id === to.id);
-  const listed = members.filter((one) => one.id !== undefined && !hasAny(one, REJECTED));
+  // A server without CPU time may answer too late for a connection.
+  const explained = [...REJECTED, 'starved-cpu'];
+  const listed = members.filter((one) => one.id !== undefined && !hasAny(one, explained));
   for (const to of listed) {
     const callers = listed
       .filter((from) => isVoter(from) || isVoter(to))

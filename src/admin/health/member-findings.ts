@@ -4,6 +4,7 @@ import type { Reason } from '../../server/service/state.ts';
 import { excessiveLag } from '../lag-limits.ts';
 import { hasAny, isActive, type PolledMember, REJECTED } from './facts.ts';
 import { finding, type HealthFinding, isReplicated, reasonFinding } from './finding.ts';
+import { withLikelyCause } from './likely-cause.ts';
 import type { MemberReachability, Reachability } from './reachability.ts';
 import { shortHistoryFinding } from './undo-finding.ts';
 
@@ -29,7 +30,10 @@ export function* memberFindings(
   for (const reason of service?.reasons ?? []) {
     if (isReplicated(reason) || (isActive(member) && isMirrored(reason, members))) continue;
     const detail = reason.code === 'membership-mismatch' && member.health?.differingLine;
-    const own = reasonFinding(name, detail ? { ...reason, detail } : reason);
+    const own = reasonFinding(
+      name,
+      detail ? { ...reason, detail } : withLikelyCause(reason, member, members),
+    );
     if (ISOLATED.includes(reason.code) && reachability.isRejectedByVoter(member)) {
       yield { ...own, advice: 'This follows from the rejected credentials above.' };
     } else if (reason.code === 'no-quorum' && reachability.hasWorkingLeader) {
@@ -43,11 +47,15 @@ export function* memberFindings(
   if (shortfall) yield shortHistoryFinding(name, shortfall);
   const votes = reached === 'up' && service?.countsForQuorum === true;
   const lagSlots = votes ? reachability.linkOf(member)?.lagSlots : 0;
-  const behind = excessiveLag({ lagMs: service?.lagMs, lagSlots, transactions: lag });
+  const behind = excessiveLag({ lagMs: service?.lagMs, transactions: lag });
   if (isActive(member) && reached !== 'up' && !followsWithoutVote(member, members)) {
     yield finding('lagging', `${name} is not in sync with the leader`);
   } else if (behind !== null && isActive(member)) {
     yield finding('lagging', `${name} is ${behind} behind the leader`);
+  } else if (excessiveLag({ lagSlots }) !== null && isActive(member)) {
+    // It may have applied them ahead of a slow disk, so that its lag is 0.
+    const message = `${name} has not yet reported the last ${lagSlots} log entries as written to its disk`;
+    yield finding('lagging', message);
   }
 }
 

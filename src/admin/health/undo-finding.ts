@@ -8,7 +8,7 @@ const GIB = 1_073_741_824;
 export function shortHistoryFinding(name: string, shortfall: UndoHistoryShortfall): HealthFinding {
   const { cause, undoBytes, volumeBytes, snapshotVolumeBytes } = shortfall;
   const isDefault = cause === 'default-size';
-  const why = isDefault ? 'the default size is too small' : 'its disk is too full';
+  const why = isDefault ? 'the default size is too small' : 'its disk is too full or has a quota';
   const volumes =
     snapshotVolumeBytes === undefined
       ? `a volume of ${volumeBytes / GIB} GiB`

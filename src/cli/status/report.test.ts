@@ -248,7 +248,7 @@ it("says in the verdict's line whose reports are missing, and how to get them", 
   expect(await verdict([], { version: '3.9.5-abc', words: [] })).toBe(healthy);
   expect(await verdict(['', '', 'down'])).not.toContain('incomplete');
   expect(await verdict([], { words: ['mntr'] })).toMatch(
-    /^healthy: .* \(incomplete: no report from servers 1, 2, 3; .*hlth to 4lw.commands.whitelist\)$/,
+    /^healthy: .* \(incomplete: no report from servers 1, 2, 3; .*--data-dir.*hlth.*\)$/,
   );
   expect(await verdict(['', '', 'firewalled'])).toMatch(
     /^healthy: .* \(incomplete: no answer from server 3; .* --server\)$/,
@@ -265,6 +265,30 @@ it('calls a standalone server healthy without a reservation', async () => {
     '\nhealthy: the standalone server is serving requests\n',
   );
   expect(report.failuresTolerated).toBe(0);
+});
+
+it('prints a finding that several servers share once, and keeps a row for each in the JSON', async () => {
+  const report = await survey(['low', 'stalled', 'low']);
+  expect(report.findings.filter(({ code }) => code === 'low-disk')).toHaveLength(2);
+  const lines = (findings: typeof report.findings) =>
+    reportText({ ...report, findings }, false).match(/^(warning| {2}More): .*/gm);
+  expect(lines(report.findings)).toEqual([
+    'warning: servers 1, 3: little disk space is left (9 MiB free)',
+    '  More: quoll explain low-disk',
+    'warning: server 2: its disk is stalled',
+    '  More: quoll explain disk-stalled',
+  ]);
+  const [low] = report.findings;
+  const messages = [
+    'server 1 is not serving: a',
+    'server 2 is not serving: b',
+    'server 3 is not serving: a',
+  ];
+  expect(lines(messages.map((message) => ({ ...low, message })))).toEqual([
+    'warning: servers 1, 3 are not serving: a',
+    'warning: server 2 is not serving: b',
+    '  More: quoll explain low-disk',
+  ]);
 });
 
 it('finds a removed voter without hlth', async () => {

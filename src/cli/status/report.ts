@@ -5,15 +5,9 @@ import { missingReportsText } from '../../admin/health/missing-reports.ts';
 import { addressText } from '../../base/format.ts';
 import { printable } from '../../base/printable.ts';
 import { bytesText, columns, paint } from '../terminal.ts';
+import { findingsText } from './findings-text.ts';
 
-const COLOURS = {
-  healthy: 'green',
-  degraded: 'yellow',
-  unavailable: 'red',
-  error: 'red',
-  warning: 'yellow',
-  note: 'cyan',
-} as const;
+const COLOURS = { healthy: 'green', degraded: 'yellow', unavailable: 'red' } as const;
 
 const HEADINGS = [
   'server',
@@ -117,14 +111,10 @@ export function reportText(report: StatusReport, colours: boolean): string {
     ...[figures.diskUsedBytes, figures.diskFreeBytes].map((n) => (n === null ? '-' : bytesText(n))),
     ...[figures.historyMs, figures.uptimeMs].map((ms) => (ms === null ? '-' : ageText(ms))),
   ]);
-  const findings = report.findings.map(
-    ({ code, reason = code, severity, message, advice }) =>
-      `${paint(colours, COLOURS[severity], severity)}: ${printable(message)}\n  ${printable(advice)}\n  More: quoll explain ${printable(reason)}\n`,
-  );
   const status = paint(colours, COLOURS[report.status], report.status);
   const level = report.featureLevel
     ? `feature level: ${printable(`${report.featureLevel.level}`)}\n`
     : '';
   const gap = report.incomplete === null ? '' : ` (incomplete: ${printable(report.incomplete)})`;
-  return `${columns([HEADINGS, ...rows])}\n${status}: ${report.summary}${gap}\n${archiveLine(report)}${level}${findings.join('')}`;
+  return `${columns([HEADINGS, ...rows])}\n${status}: ${report.summary}${gap}\n${archiveLine(report)}${level}${findingsText(report.findings, colours)}`;
 }

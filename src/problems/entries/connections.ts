@@ -20,7 +20,7 @@ export const CONNECTIONS: Entries = {
   'large-reply': {
     keywords: ['Packet len is out of range', 'Unreasonable length'],
     steps: [
-      'For `getChildren`, delete unused children, or spread them over several parents. For `multiRead` or `multi`, use smaller batches. For `getData`, store less.',
+      'For `getChildren`, delete unused children (`quoll find PATH --older-than 90d --delete --dry-run` lists old ones), or spread them over several parents. For `multiRead` or `multi`, use smaller batches. For `getData`, store less.',
       'Or start the Java client with `-Djute.maxbuffer=BYTES` above the logged `bytes`. Raising it only on the servers does not help.',
       "If no server logs a large reply, check the length in the client's error. Below 1 MiB, its `jute.maxbuffer` is too low. 1213486160 means that it has reached an HTTP port.",
     ],

@@ -24,7 +24,7 @@ export const DISKS: Entries = {
     clients:
       'Reads continue. Writes fail with `SystemError`, unless the leader has space and the voters with space form a quorum. On a dynamic observer they always fail.',
     causes:
-      'There is no space for the log or a snapshot. The volume is too small for the tree, another program has filled it, or `quoll.purge=false` keeps all old files.',
+      'There is no space for the log or a snapshot. The volume is too small for the tree, another program has filled it, or `quoll.purge=false` keeps all old files. If the volume has free bytes, its inodes (`df -i`) or a disk quota are used up.',
     alerts: ['QuollWritesRefused'],
     logs: [
       'disk full: rejecting writes, still serving reads',
@@ -111,7 +111,7 @@ export const DISKS: Entries = {
   'slow-disk': {
     clients: 'Every write that needs this server for its quorum is delayed.',
     causes:
-      'The volume is slow, or other programs load it. The log also reports each write that exceeds `fsync.warningthresholdms`.',
+      'The volume is slow, other programs load it, or large writes have reached its limit of throughput or IOPS. The log also reports each write that exceeds `fsync.warningthresholdms`.',
     alerts: ['QuollSlowFsync'],
     logs: ['slow fsync of the transaction log'],
     see: ['docs/reference/disk-faults.md#slow-disk'],

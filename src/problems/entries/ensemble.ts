@@ -29,7 +29,9 @@ export const STATUS: Entries = {
   } satisfies OwnEntry,
   'no-writes': {
     title: 'too few servers have a disk that accepts writes',
-    steps: ['For what is safe to delete, run `quoll explain disk-full`.'],
+    steps: [
+      'Free disk space, or repair the disks. For what is safe to delete, run `quoll explain disk-full`.',
+    ],
     clients: 'Writes fail or wait.',
     causes: 'Too few voters have a disk that is neither full nor stalled.',
     alerts: ['QuollNoLeader'],
@@ -49,8 +51,25 @@ export const STATUS: Entries = {
       'If that has no error, the server was killed. Check its memory limit and its liveness probe.',
     ],
     clients: 'Its clients move to other servers each time.',
-    causes: 'The server has restarted more than three times in 30 minutes.',
+    causes:
+      'The alert fires after more than three restarts in 30 minutes. The server logs the message at each start after a crash, a kill or a power failure.',
     alerts: ['QuollFrequentRestarts'],
+    logs: [
+      'the previous process did not stop cleanly: it did not release the lock on the data directory',
+    ],
+  } satisfies OwnEntry,
+  'process-paused': {
+    severity: 'warning',
+    title: 'the process did not run for a while',
+    steps: [
+      'The field `pausedMs` has the length. Look for a snapshot or migration of the virtual machine, a suspend, or `docker pause` at that time.',
+      'If it recurs, check the machine for swapping, and the container for CPU throttling and for memory use near its limit.',
+    ],
+    clients:
+      "The server's clients wait or reconnect. If it was the leader, the others elect a new one.",
+    causes:
+      'The event loop did not run for `quoll.electionTimeoutMs` or longer. In order: the machine or container was frozen, it swaps or gets no CPU time, or a garbage collection or a very large request blocked the loop. Within a minute of the message, only a pause of twice the length is logged.',
+    logs: ['the process was paused'],
   } satisfies OwnEntry,
   'not-serving': {
     severity: 'warning',
@@ -252,7 +271,7 @@ export const ELECTIONS: Entries = {
   'frequent-elections': {
     steps: ['Run `quoll status`, which shows what each server has measured.'],
     clients: 'Writes pause during each election.',
-    causes: 'Packet loss, CPU throttling or slow disks.',
+    causes: 'Restarts or pauses of the leader, packet loss, CPU throttling or slow disks.',
     alerts: ['QuollFrequentElections'],
     see: ['docs/operating/leader-placement.md#timeouts'],
   },
@@ -339,12 +358,13 @@ export const ELECTIONS: Entries = {
   'unsteady-follower': {
     clients: 'Clients of the named servers can see pauses.',
     causes:
-      'In the last 30 s, the leader has seen the named followers fall silent three times for the election timeout or longer, while another follower never did.',
+      'In the last 30 s, the leader has seen the named followers fall silent three times for the election timeout or longer, while another follower never did. In order: they keep restarting, they are paused or short of CPU time, or they lose packets.',
     see: [MEASURED],
   },
   'starved-cpu': {
     clients: SLOWER,
-    causes: "The server's timers ran late for 70 % of the last 10 s.",
+    causes:
+      "The server's timers ran late for 70 % of the last 10 s. In order: a CPU limit or other programs leave it too little time, the machine swaps, or its own work keeps the event loop busy.",
     see: [MEASURED],
   },
   'peer-rejected': {

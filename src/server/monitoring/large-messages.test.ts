@@ -41,10 +41,32 @@ describe('a large reply', () => {
     const { server, send, monitor } = start(MIB, family('/p', 100, 10_000));
     send(set('/p'), list('/p'));
     server.clock.advance(299_000);
-    expect(monitor.conditions()).toEqual([{ code: 'large-reply', detail: 'up to 1000488 bytes' }]);
+    expect(monitor.conditions()).toEqual([
+      {
+        code: 'large-reply',
+        detail: 'up to 1000488 bytes',
+        advice: expect.not.stringContaining('/p'),
+      },
+    ]);
     expect(monitor.recent()).toMatchObject([{ path: '/p', from, session: starting('0x') }]);
     server.clock.advance(2_000);
     expect([monitor.recent(), monitor.conditions()]).toEqual([[], []]);
+  });
+
+  it('has the advice for its operation, in the note and in the log', () => {
+    const value = start(MIB, [create('/a')]);
+    value.send(encoded(Op.setData, setPart('/a', 900_000).request), get('/a'));
+    const parent = start(MIB, family('/p', 100, 10_000));
+    parent.send(list('/p'));
+    for (const [{ monitor, warnings }, fitting, other] of [
+      [value, 'Store less', '--delete'],
+      [parent, '--delete', 'Store less'],
+    ] as const) {
+      for (const { advice } of [monitor.conditions()[0], warnings.at(-1)]) {
+        expect(advice).toContain(fitting);
+        expect(advice).not.toContain(other);
+      }
+    }
   });
 
   it('does not flood the log if the size for each path varies', () => {

@@ -2,14 +2,15 @@ import { JUTE_MAXBUFFER_DEFAULT } from '../../base/limits.ts';
 import type { Clock } from '../../io/clock.ts';
 import type { Logger } from '../../io/logger.ts';
 import type { SessionId } from '../../replica/sessions/session-ids.ts';
+import { FIND_PATH } from '../service/reasons/clients.ts';
 import type { Condition } from '../service/state.ts';
 import { sessionText } from '../session-text.ts';
 import type { RequestSummary } from './request-summary.ts';
 
 const REPLY =
-  'large reply: it is near or above the size that clients accept; delete children or read less at once, or raise jute.maxbuffer on the clients';
+  'large reply: it is near or above the size that clients accept; follow the advice, or raise jute.maxbuffer on the clients';
 const CLOSED =
-  'client disconnected right after a reply above 1 MiB; if it reports ConnectionLoss, raise jute.maxbuffer on the client, or delete children or read less at once';
+  'client disconnected right after a reply above 1 MiB; if it reports ConnectionLoss, raise jute.maxbuffer on the client, or follow the advice';
 const REQUEST =
   'large request: it is near the size limit; send less data, or raise jute.maxbuffer on all servers and clients';
 
@@ -74,7 +75,7 @@ export class LargeMessageMonitor {
   noteReply(client: Client, request: RequestSummary, bytes: number): void {
     const message = messageOf('reply', client, request, bytes);
     if (bytes >= this.replyBytesMin && this.keep(message))
-      this.logger.warn(fieldsOf(message), REPLY);
+      this.logger.warn({ ...fieldsOf(message), advice: adviceFor(message) }, REPLY);
     if (bytes > JUTE_MAXBUFFER_DEFAULT && bytes >= (this.lastReplyTo(client)?.bytes ?? 0))
       this.lastReplies.set(client, { message, seenAtMs: this.clock.monotonicMs() });
   }
@@ -83,7 +84,7 @@ export class LargeMessageMonitor {
   noteDisconnect(client: Client): void {
     const reply = this.lastReplyTo(client);
     if (reply !== null && this.keep({ ...reply, kind: 'closed' }))
-      this.logger.warn(fieldsOf(reply), CLOSED);
+      this.logger.warn({ ...fieldsOf(reply), advice: adviceFor(reply) }, CLOSED);
   }
 
   noteRequest(client: Client, request: RequestSummary, bytes: number): void {
@@ -107,8 +108,11 @@ export class LargeMessageMonitor {
     const recent = this.recent();
     if (recent.length === 0) this.sightings = [];
     return (['large-reply', 'large-request'] as const).flatMap((code) => {
-      const sizes = recent.filter(({ kind }) => codeOf(kind) === code).map(({ bytes }) => bytes);
-      return sizes.length === 0 ? [] : { code, detail: `up to ${Math.max(...sizes)} bytes` };
+      const messages = recent.filter(({ kind }) => codeOf(kind) === code);
+      if (messages.length === 0) return [];
+      const detail = `up to ${Math.max(...messages.map(({ bytes }) => bytes))} bytes`;
+      if (code === 'large-request') return { code, detail };
+      return { code, detail, advice: [FIND_PATH, ...new Set(messages.map(adviceFor))].join(' ') };
     });
   }
 
@@ -145,6 +149,14 @@ function displacedBy(
   const stale = sightings.find(({ seenAtMs }) => nowMs - seenAtMs >= LOG_EVERY_MS);
   const smallest = sightings.reduce((a, b) => (b.message.bytes < a.message.bytes ? b : a));
   return stale ?? (bytes > DISPLACING_RATIO * smallest.message.bytes ? smallest : undefined);
+}
+
+/** What makes the reply to this operation smaller. */
+function adviceFor({ operation }: RequestSummary): string {
+  if (operation === 'getData') return 'Store less in that znode, or split its value among several.';
+  if (/children|list/i.test(operation))
+    return 'Delete unused children; "quoll find PATH --older-than 90d --delete --dry-run" lists old ones.';
+  return 'Ask for less in one request.';
 }
 
 function codeOf(kind: LargeMessageKind): Condition['code'] {

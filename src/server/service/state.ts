@@ -58,6 +58,8 @@ export interface ReplicationFacts {
 export interface Volume {
   readonly freeBytes: number;
   readonly totalBytes: number;
+  /** The part of `freeBytes` that the history for undo occupies until the space is needed. */
+  readonly historyBytes?: number;
 }
 
 /** The part of an archiver's status that can need an operator. */
@@ -215,8 +217,10 @@ function conditionsOf(facts: ServiceFacts): Condition[] {
 
 function spaceConditions({ volume, usedBytes, treeBytes, isDiskFull }: ServiceFacts): Condition[] {
   if (volume === null || isDiskFull) return [];
-  const { freeBytes, totalBytes } = volume;
-  const detail = `${Math.floor(freeBytes / MIB)} MiB free`;
+  const { freeBytes, totalBytes, historyBytes = 0 } = volume;
+  const free = `${Math.floor((freeBytes - historyBytes) / MIB)} MiB free`;
+  const historyMib = Math.floor(historyBytes / MIB);
+  const detail = historyMib === 0 ? free : `${free}, and ${historyMib} MiB of history for undo`;
   if (freeBytes < Math.min(FREE_SHARE_MIN * totalBytes, FREE_BYTES_MIN + usedBytes))
     return [{ code: 'low-disk', detail }];
   const isTight = freeBytes < 2 * treeBytes + ALERT_THRESHOLDS.snapshotMarginMiB * MIB;

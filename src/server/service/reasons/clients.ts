@@ -1,6 +1,6 @@
 import { NOTE, type Row, WARNING } from './row.ts';
 
-const FIND_PATH =
+export const FIND_PATH =
   'Find the path and the client in the server log, or with "quoll status --data-dir DIR" on that server.';
 
 /** The tree, and what clients do to it and to the server. `limits.ts` has the shared limits. */
@@ -50,7 +50,7 @@ export const CLIENTS = {
   'large-reply': {
     ...NOTE,
     message: 'a reply in the last five minutes was near or above the size that clients accept',
-    advice: `${FIND_PATH} "quoll find PATH --older-than 90d --delete --dry-run" lists its old children.`,
+    advice: FIND_PATH,
   } satisfies Row as Row,
   'large-request': {
     ...NOTE,

@@ -40,6 +40,7 @@ export const REPLICATION = {
   } satisfies Row as Row,
   'catching-up': {
     ...NOT_SERVING,
+    followsStarvation: true,
     isSymptom: true,
     hearsLeader: true,
     message: 'catching up with the leader',
@@ -55,6 +56,7 @@ export const REPLICATION = {
   } satisfies Row as Row,
   'leader-unreachable': {
     ...DISCONNECTS,
+    followsStarvation: true,
     isSymptom: true,
     hearsLeader: true,
     message: 'rejecting clients, because its messages do not reach the leader',
@@ -64,6 +66,7 @@ export const REPLICATION = {
   } satisfies Row as Row,
   'writes-delayed': {
     ...WARNING,
+    followsStarvation: true,
     isLogged: true,
     delaysSessions: true,
     isSymptom: true,
@@ -79,6 +82,7 @@ export const REPLICATION = {
   } satisfies Row as Row,
   'slow-link': {
     ...NOTE,
+    followsStarvation: true,
     isLogged: true,
     rulesOutLoss: true,
     message: 'data from other servers arrives over a slow link',
@@ -87,15 +91,17 @@ export const REPLICATION = {
   } satisfies Row as Row,
   'slow-peers': {
     ...NOTE,
+    followsStarvation: true,
     isLogged: true,
     message: 'messages from other servers keep arriving late, so it waits longer for them',
     advice: 'Check for packet loss and latency between the servers, and for CPU limits on them.',
   } satisfies Row as Row,
   'unsteady-follower': {
     ...NOTE,
+    followsStarvation: true,
     isLogged: true,
     message: 'a follower keeps falling silent while another one answers',
-    advice: 'Check the named servers for pauses, swapping and packet loss.',
+    advice: 'Check the named servers for restarts, pauses, swapping and packet loss.',
   } satisfies Row as Row,
   'frequent-elections': {
     ...NOTE,
@@ -107,6 +113,7 @@ export const REPLICATION = {
     ...NOTE,
     isLogged: true,
     message: 'it gets too little CPU time for its load',
-    advice: 'Raise its CPU limit, or reduce the load on the server and its machine.',
+    advice:
+      'Raise its CPU limit, and check its machine for swapping and for other busy programs. If it already uses a whole core, reduce its load; "quoll top" names the busiest clients.',
   } satisfies Row as Row,
 };

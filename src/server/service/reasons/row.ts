@@ -48,6 +48,8 @@ export interface Row {
   readonly isSymptom?: boolean;
   /** A server whose credentials are rejected has it as a result. */
   readonly followsRejection?: boolean;
+  /** A lack of CPU time causes it, on the server itself or on one that it names. */
+  readonly followsStarvation?: boolean;
   /** Whether it has a working leader, whatever its mode. `isLeaderless` implies false. */
   readonly hearsLeader?: boolean;
   /** The server's data cannot count for a quorum until a leader has restored it. */
