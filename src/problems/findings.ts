@@ -10,7 +10,10 @@ export const FINDINGS = {
     'Check --server and the TLS options, or pass --config ZOO.CFG on a server, and start the stopped servers.',
   ],
   'no-quorum': ['error', 'Start or reconnect the missing voters.'],
-  'no-writes': ['error', 'Follow the findings about the disks. Writes resume without a restart.'],
+  'no-writes': [
+    'error',
+    'Free disk space, or repair the disks, as the findings below say. Writes resume without a restart.',
+  ],
   'several-leaders': [
     'warning',
     'If this lasts, check that the servers have the same server lines and that --server names one ensemble.',

@@ -38,14 +38,14 @@ export function withLikelyCause(
   return cause === null ? reason : { ...reason, advice: `${cause} ${reason.advice}` };
 }
 
+/** The free space is a few seconds old, so the volume may also have filled just now. */
 function withFreeSpace(reason: Reason, { health }: PolledMember): Reason {
   if ((health?.volume?.freeBytes ?? 0) < AMPLE_BYTES) return reason;
   return {
     ...reason,
     detail: 'the volume has free bytes, so its inodes or a disk quota may be used up',
-    // The free space is sampled, and a volume can fill or be freed between two samples.
     advice:
-      'If the volume still shows free space after a few seconds, check "df -i" and the disk quota for its dataDir and dataLogDir. Delete unneeded files of other programs, or raise the quota.',
+      'Check "df -i" and its disk quota. Free space in its dataDir and dataLogDir by deleting files of other programs, or raise the quota.',
   };
 }
 

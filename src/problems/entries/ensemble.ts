@@ -29,9 +29,7 @@ export const STATUS: Entries = {
   } satisfies OwnEntry,
   'no-writes': {
     title: 'too few servers have a disk that accepts writes',
-    steps: [
-      'Free disk space, or repair the disks. For what is safe to delete, run `quoll explain disk-full`.',
-    ],
+    steps: ['For what is safe to delete, run `quoll explain disk-full`.'],
     clients: 'Writes fail or wait.',
     causes: 'Too few voters have a disk that is neither full nor stalled.',
     alerts: ['QuollNoLeader'],
