@@ -192,7 +192,7 @@ export function sourceOf(bytes: Uint8Array): SliceSource {
 export async function snapshotsIn(disk: SimDisk, clusterId: Uint8Array): Promise<Snapshots> {
   const directory = '/s';
   await disk.makeDirectory(directory);
-  const reserve = new DiskSpaceReserve(disk, [directory], 0);
+  const reserve = new DiskSpaceReserve(disk, [directory], 0, null);
   const onWarning = (warning: string): void => {
     throw new Error(warning);
   };

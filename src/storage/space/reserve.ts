@@ -26,7 +26,7 @@ export class DiskSpaceReserve {
     disk: Disk,
     directories: readonly string[],
     bytes: number,
-    reclaimer: SpaceReclaimer | null = null,
+    reclaimer: SpaceReclaimer | null,
   ) {
     this.reclaimer = reclaimer;
     this.disk = disk;

@@ -179,7 +179,7 @@ describe('a full disk', () => {
   test('lets concurrent operations share the reserve', async () => {
     const disk = new SimDisk();
     await disk.makeDirectory('/s');
-    const reserve = new DiskSpaceReserve(disk, ['/s'], 16_384);
+    const reserve = new DiskSpaceReserve(disk, ['/s'], 16_384, null);
     await reserve.hold();
     disk.capacityBytes = disk.usedBytes() + 1000;
     const files = await Promise.all(['/s/a', '/s/b'].map((path) => disk.open(path, 'create')));
