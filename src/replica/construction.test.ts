@@ -5,7 +5,7 @@ import { Paxos } from '../paxos/paxos.ts';
 import { testChain } from '../paxos/testing/chain.ts';
 import { singleNodeOptions } from '../paxos/testing/single-node.ts';
 import { State } from '../state/state.ts';
-import { TestStore } from './group.test-helper.ts';
+import { TestGroup, TestStore } from './group.test-helper.ts';
 import { testReplica } from './replica.test-helper.ts';
 import { SessionIdGenerator } from './sessions/session-ids.ts';
 
@@ -32,4 +32,11 @@ it('a replica applies the entries that Paxos has already decided only after its 
   expect(applied).toEqual([]);
   clock.settle();
   expect(applied).toEqual([1]);
+});
+
+it('a second client port cannot take the place of the first', () => {
+  const replica = new TestGroup().replica(1);
+  const events = { onPolicy: () => {}, onSessionEnded: () => {} };
+  replica.bindClientPort(events);
+  expect(() => replica.bindClientPort(events)).toThrow('already has a client port');
 });
