@@ -20,7 +20,8 @@ export function plural(count: number, noun: string, nouns = `${noun}s`): string 
 
 /** In binary units, like the server's findings and limits. */
 export function formatBytes(bytes: number): string {
-  let [value, power] = [bytes, 0];
+  let value = bytes;
+  let power = 0;
   // From 1,000 on, three digits would not be enough.
   for (; value >= 999.5 && power < BYTE_UNITS.length - 1; power++) value /= 1024;
   return `${formatShort(Number(value.toFixed(2)))} ${BYTE_UNITS[power]}`;

@@ -11,8 +11,11 @@ const cleanUp = ['box', 'ttl', 'closed', 'mine', 'later']
   .map((name) => `delete /${name}\n`)
   .join('');
 
-/** The JVM's notices, and a warning that only quoll shell gives. */
-const OWN_LINES = /^(SLF4J|Picked up|warning: this hard quota limits nothing)/;
+/** The JVM's notices, and a warning and a hint that only quoll shell gives. */
+const OWN_LINES =
+  /^(SLF4J|Picked up|warning: this hard quota limits nothing)|Type help for the commands\.$/;
+/** zkCli prints it after an unknown command, and quoll shell only for `help`. */
+const USAGE = /^ZooKeeper -server .*\n(\t.*\n)+/gm;
 
 /** Masks ports, zxids, sessions and times. zkCli prints events from another thread. */
 function comparable({ code, stdout, stderr }) {
@@ -36,16 +39,17 @@ export async function compareWithZkCli(zookeeper, server) {
   const quiet = '-Dorg.slf4j.simpleLogger.defaultLogLevel=off';
   const env = { CLIENT_JVMFLAGS: `${quickFlags.join(' ')} ${quiet} -cp ${jars}` };
   const args = ['-server', zookeeper.address];
-  const expected = comparable(
-    await execute('/usr/share/zookeeper/bin/zkCli.sh', args, {
-      input: script,
-      env: environmentWith(env),
-      timeout: 120_000,
-    }),
-  );
+  const zkCli = await execute('/usr/share/zookeeper/bin/zkCli.sh', args, {
+    input: script,
+    env: environmentWith(env),
+    timeout: 120_000,
+  });
+  const expected = comparable({ ...zkCli, stderr: zkCli.stderr.replace(USAGE, '') });
   assert.equal(expected.code, 127, expected.err.join('\n'));
   await quoll(zookeeper.address, 'shell', cleanUp);
   for (const { address } of [zookeeper, server]) {
     assert.deepEqual(comparable(await quoll(address, 'shell', script)), expected);
   }
+  const [usage] = zkCli.stderr.match(USAGE);
+  assert.deepEqual((await quoll(server.address, 'shell', 'help\n')).stdout.match(USAGE), [usage]);
 }

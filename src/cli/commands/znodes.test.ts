@@ -79,7 +79,7 @@ it.each([
   ['set /t/b x -f package.json', 2, 'not both'],
   ['set /t/b -f missing', 2, 'cannot read missing'],
   ['set /t/b -f package.json --max-request-bytes 100', 2, 'exceeds 100 bytes'],
-  ['create /none/b/c x', 1, 'its parent does not exist; use -p'],
+  ['create /none/b/c x', 1, 'the parent znode does not exist; use -p'],
   ['create /t/c x --acl world:anyone:rx', 2, 'Unknown perm type: x'],
   ['rm /t', 1, '--recursive'],
   ['rm -r /', 1, 'refusing to delete the root'],

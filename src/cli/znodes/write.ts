@@ -173,7 +173,7 @@ export async function create(run: ZnodeRun, args: CreateArguments): Promise<void
 
 function adviseOnParents(error: unknown): never {
   if (!(error instanceof NoNodeError)) throw error;
-  const advice = 'its parent does not exist; use -p to create missing parents';
+  const advice = 'use -p to create missing parents';
   throw new CommandError(printable(`${error.message}; ${advice}`), { cause: error });
 }
 
