@@ -32,7 +32,7 @@ export class ConfirmationLagLimit {
     this.release(appliedSlot);
   }
 
-  /** The reports are sent again. */
+  /** Drops the held confirmations. That is safe, because their reports are sent again. */
   forget(): void {
     this.held.length = 0;
   }

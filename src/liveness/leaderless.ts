@@ -1,4 +1,4 @@
-/** A normal election takes less. */
+/** The longest time that a normal election takes. A handshake waits no longer for a leader. */
 export const ELECTION_MS_MAX = 1_400;
 /**
  * An idle client gives up by itself when its ping has been held for a third of the timeout. Its

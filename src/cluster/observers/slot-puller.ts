@@ -2,7 +2,10 @@ import type { Clock } from '../../io/clock.ts';
 import type { BroadcastTreeStatus } from './log-source.ts';
 import type { UpstreamLink } from './upstream-link.ts';
 
-/** The tree usually delivers within this time. A slot that a client awaits is then pulled. */
+/**
+ * The broadcast tree usually delivers an entry within this time. After it, the observer pulls a
+ * slot that a client awaits from its voter.
+ */
 const PULL_AFTER_MS = 5;
 /** From this round trip on, a second copy of a long entry would not overtake the first. */
 const FAR_MS = 20;

@@ -255,7 +255,10 @@ export class LineageDriver {
     };
   }
 
-  /** Another server has dialled this one, or asked for its note. Its word alone changes nothing. */
+  /**
+   * Another server has dialled this one, or asked for its note. A hello is not trusted. It only
+   * makes this server poll the caller, and the reply decides.
+   */
   noteForeign(hello: Hello): void {
     const { purpose, clusterId } = hello;
     const isForeign = clusterId !== null && !isOfEnsemble(hello, this.clusterId);

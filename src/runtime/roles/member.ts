@@ -67,7 +67,10 @@ import { ReplicatedRole } from './replicated.ts';
 import type { Preparing, ServerRole } from './role.ts';
 import { loadServerLines, logVoterMismatch } from './server-lines.ts';
 
-/** A peer that asks later fetches a snapshot. */
+/**
+ * How long after a take-over the handoff is offered to preloaded peers. A peer that asks later
+ * fetches a snapshot.
+ */
 const HANDOFF_MS = 30_000;
 
 /** A server that a server line names, whether it votes or observes. */
