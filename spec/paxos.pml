@@ -139,7 +139,7 @@ inline noteDecided(x) {
   :: s[x].config == 0 && stopSignIn(prefix(s[x].log, s[x].decided)) > 0 ->
     s[x].config = 1;
     stepDown(x);
-    /* Rule RESET_BALLOT (PaxosState.takeForce): nothing is accepted in the new configuration
+    /* Rule RESET_BALLOT (PaxosState.switchConfiguration): nothing is accepted in the new configuration
        yet. */
 #ifndef WITHOUT_RESET_BALLOT
     s[x].accepted = 0;

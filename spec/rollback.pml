@@ -50,8 +50,8 @@ bool aPeerRemembers;      /* for the assumption only: no server knows this */
 #define reaches(peer) (volume != restored || (isChecked(peer) && (aPeerRemembers || !ASSUMES)))
 #define inContact(a, b) ((a != V || reaches(b)) && (b != V || reaches(a)))
 
-/* Rule ABSTAIN (Paxos.abstain): a starting voter follows no leader until its peers have answered.
-   Paxos.hold keeps it out of elections for as long. */
+/* Rule ABSTAIN (Paxos.setIgnoresLeaders): a starting voter follows no leader until its peers have answered.
+   Paxos.setBarredFromElections keeps it out of elections for as long. */
 #ifndef WITHOUT_ABSTAIN
 #define mayFollow(f, l) (f != V || awaited == 0)
 #endif

@@ -8,7 +8,7 @@ const RIVAL = { ballot: ballot(2, 3) };
 
 describe('a prepare', () => {
   it('gets no promise from a held replica', () => {
-    expect(new Solo({ isHeld: true }).receive(3, 'prepare').output.sends).toEqual([]);
+    expect(new Solo({ isBarred: true }).receive(3, 'prepare').output.sends).toEqual([]);
   });
 
   it.each([

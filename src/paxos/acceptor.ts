@@ -94,7 +94,7 @@ export class Acceptor {
    */
   onPrepare(from: number, message: Prepare): boolean {
     const { core } = this;
-    if (core.isHeld || this.refuses(from, message)) return false;
+    if (core.isBarred || this.refuses(from, message)) return false;
     const isAhead = this.isAheadOf(message);
     if (isAhead && !core.isLogVoid && message.decided < core.log.baseSlot) {
       this.nackBehind(from, message);

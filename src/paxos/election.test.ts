@@ -89,8 +89,8 @@ describe('a pre-vote starts', () => {
     ['not while it writes', {}, true, []],
     ['not if it needs no other vote', { electionSize: 1, writeSize: 3 }, false, []],
   ])('on the highest voter when the leader disconnects: %s', (_, sizes, isWriting, asked) => {
-    const solo = following({ id: 3, sizes, isHeld: true });
-    solo.core.isHeld = false;
+    const solo = following({ id: 3, sizes, isBarred: true });
+    solo.core.isBarred = false;
     if (isWriting) solo.stallDisk().receive(2, 'accept', part('', 'a'));
     expect(solo.step((paxos) => paxos.disconnected(2)).recipients('preVote')).toEqual(asked);
   });
@@ -240,7 +240,7 @@ describe('a pre-vote is refused', () => {
 
   it.each([
     ['for the promised ballot', { promised: RIVAL.ballot }, {}],
-    ['by a held replica', { isHeld: true }, {}],
+    ['by a held replica', { isBarred: true }, {}],
     ['to a replaced configuration', { configurationId: 2 }, { configurationId: 1 }],
   ])('%s', (_, setup, fields) => {
     expect(grants(new Solo(setup), 3, { ...RIVAL, ...fields })).toBe(false);
@@ -259,7 +259,7 @@ describe('grants', () => {
   it.each([
     ['is no voter', () => asking({ id: 9 })],
     ['lacks the stop-sign of its configuration', () => asking({ lacksStopSign: true })],
-    ['has been replaced', () => new Solo().step((paxos) => paxos.replaced(true)).tick(40)],
+    ['has been replaced', () => new Solo().step((paxos) => paxos.setReplaced(true)).tick(40)],
   ])('start no campaign on a replica that %s', (_, create) => {
     const solo = create().receive(2, 'preVoteReply').receive(3, 'preVoteReply');
     expect(solo.paxos.status.promised.round).toBe(0);

@@ -105,8 +105,8 @@ export class Election {
   }
 
   private get mayLead(): boolean {
-    const { isVoter, isLogVoid, lacksStopSign, isHeld } = this.core;
-    return isVoter && !isLogVoid && !lacksStopSign && !isHeld;
+    const { isVoter, isLogVoid, lacksStopSign, isBarred } = this.core;
+    return isVoter && !isLogVoid && !lacksStopSign && !isBarred;
   }
 
   /**
@@ -368,7 +368,7 @@ export class Election {
     const awaitsOther =
       from !== core.promised.replica && acceptor.ticksSincePromise < electionTicks;
     const isNew = compareBallots(message.ballot, core.promised) > 0;
-    const mayVote = !core.isLogVoid && !core.isHeld;
+    const mayVote = !core.isLogVoid && !core.isBarred;
     const granted = isNew && !behind && !isLeading && !hearsLeader && !awaitsOther && mayVote;
     if (message.configurationId > core.configurationId) core.output.fetchFrom = from;
     core.send(from, {

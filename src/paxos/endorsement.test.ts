@@ -28,9 +28,9 @@ it('a follower that may have lost a promise endorses nothing', () => {
   const trio = running();
   const { ballot, others } = roles(trio);
   const [rolledBack = 0, checking = 0] = others;
-  trio.core(checking).abstain(true);
+  trio.core(checking).setIgnoresLeaders(true);
   expect(trio.core(checking).status.endorses(ballot)).toBe(false);
-  trio.core(checking).abstain(false);
+  trio.core(checking).setIgnoresLeaders(false);
   trio.down.add(checking);
   trio.rollBack(rolledBack);
   trio.run(20);

@@ -52,7 +52,7 @@ describe('when the leader disconnects', () => {
 
   it.each(['held', 'last in turn'])('a follower that is %s does not ask first', (state) => {
     const { trio, leader, first, second, disconnect } = start();
-    if (state === 'held') trio.core(first).hold(true);
+    if (state === 'held') trio.core(first).setBarredFromElections(true);
     else trio.core(first).campaignLast();
     trio.down.add(leader);
     disconnect(first, second);

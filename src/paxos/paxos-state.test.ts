@@ -149,9 +149,9 @@ describe("a leader's log", () => {
 it('a chosen entry replaces a different last entry', () => {
   const core = coreOf({ log: 'ab' });
   const { after, entries } = part('a', 'x');
-  expect(core.holds(after, entries)).toBe(false);
+  expect(core.hasEntries(after, entries)).toBe(false);
   core.takeChosen(after, entries);
-  expect([core.holds(after, entries), core.inSync]).toEqual([true, false]);
+  expect([core.hasEntries(after, entries), core.inSync]).toEqual([true, false]);
 });
 
 describe('a stop-sign', () => {

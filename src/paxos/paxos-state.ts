@@ -56,8 +56,8 @@ export interface PaxosOptions extends EntryChecksums {
    * A non-member that sends no messages. It only learns entries; `Paxos.setLeader` sets its leader.
    */
   readonly isOutside?: boolean;
-  /** It starts outside elections; see `Paxos.hold`. */
-  readonly isHeld?: boolean;
+  /** It starts outside elections; see `Paxos.setBarredFromElections`. */
+  readonly isBarred?: boolean;
   /** A leader's probes count from here. Default: 0. */
   readonly probeBase?: number | undefined;
   /** It waits for a tick even when the leader disconnects, so that a script decides who asks. */
@@ -123,7 +123,7 @@ export class PaxosState {
   rolledBackIn: number;
   readonly freshBallots: PostRollbackBallots = new PostRollbackBallots();
   /** It neither promises nor campaigns, but still follows a leader. */
-  isHeld: boolean;
+  isBarred: boolean;
   /** Peers that follow without a vote, whatever the configuration says. */
   readonly uncounted: Set<number> = new Set();
   /** The configuration in force by what is known to be chosen here, delivered or not. */
@@ -187,7 +187,7 @@ export class PaxosState {
     this.isLossOnDisk = options.isCorrupt;
     this.lacksStopSign = options.lacksStopSign;
     this.rolledBackIn = options.state.rolledBackIn ?? 0;
-    this.isHeld = options.isHeld === true;
+    this.isBarred = options.isBarred === true;
     this.isCorrupt = options.isCorrupt && !sameBallot(this.accepted, NO_BALLOT);
     this.roundSeen = options.state.promised.round;
     this.log = new InMemoryLog(options.applied, options.entries);
@@ -324,7 +324,7 @@ export class PaxosState {
   append(entries: readonly Entry[], chosen: number = this.chosen): void {
     if (entries.length === 0) return;
     this.push(entries);
-    const write = this.write({ kind: 'append', entries, decided: this.hint(chosen) });
+    const write = this.write({ kind: 'append', entries, decided: this.decidedSlotToStore(chosen) });
     this.appends.push({ write, last: this.log.lastSlot });
     this.settleStopSigns();
   }
@@ -418,7 +418,7 @@ export class PaxosState {
     }
   }
 
-  holds(after: Anchor, entries: readonly Entry[]): boolean {
+  hasEntries(after: Anchor, entries: readonly Entry[]): boolean {
     return this.sameUpTo(after, entries) === after.slot + entries.length;
   }
 
@@ -529,7 +529,7 @@ export class PaxosState {
     if (unchanged && !clearsCorruption) return this.saveState();
     if (fromSlot <= log.lastSlot) this.truncate(fromSlot);
     this.push(entries);
-    const decided = this.hint(chosen);
+    const decided = this.decidedSlotToStore(chosen);
     const state = this.hardState();
     const write = this.write({
       kind: 'adopt',
@@ -549,7 +549,7 @@ export class PaxosState {
    * a crash before the hard state is written, a restart would apply the stop-sign while still in
    * the previous configuration.
    */
-  private hint(chosen: number): number {
+  private decidedSlotToStore(chosen: number): number {
     const [stopSign] = this.stopSigns;
     return Math.min(chosen, this.log.lastSlot, (stopSign ?? Number.POSITIVE_INFINITY) - 1);
   }
@@ -608,12 +608,12 @@ export class PaxosState {
       this.stopSigns.shift();
       if (next.id >= this.configurationId) this.lacksStopSign = false;
       this.chosen = Math.max(this.chosen, slot);
-      if (!isInForce) this.takeForce(stopSign, next);
+      if (!isInForce) this.switchConfiguration(stopSign, next);
     }
   }
 
   /** Switches to the next configuration, which has no leader and no accepted ballot yet. */
-  private takeForce(stopSign: Entry, next: Configuration): void {
+  private switchConfiguration(stopSign: Entry, next: Configuration): void {
     this.accepted = NO_BALLOT;
     this.isCorrupt = false;
     this.setConfiguration(next);

@@ -29,7 +29,7 @@ export class Paxos {
   private readonly undecidedEntryCheck: UndecidedEntryCheck;
   private readonly shared: SharedFields;
   private readonly learners = new Set<number>();
-  /** The latest heartbeat while it abstains. Answering it afterwards saves a heartbeat interval. */
+  /** The latest heartbeat while it ignoresLeaders. Answering it afterwards saves a heartbeat interval. */
   private unanswered: { readonly from: number; readonly message: Message } | null = null;
   /** Orders the voters as successors: the highest is preferred, and the default is 0. */
   readonly ranks: Map<number, number> = new Map();
@@ -42,7 +42,7 @@ export class Paxos {
     this.acceptor = new Acceptor(this.core);
     this.election = new Election(this.core, this.acceptor);
     this.undecidedEntryCheck = new UndecidedEntryCheck(this.core);
-    this.shared = { leading: null, abstains: false, lost: new Set(), ranks: this.ranks };
+    this.shared = { leading: null, ignoresLeaders: false, lost: new Set(), ranks: this.ranks };
     this.status = new PaxosStatus(this.core, this.acceptor, this.election, this.shared);
     this.election.onWon = (result) => this.lead(result);
     if (this.electsItself) this.election.start();
@@ -155,7 +155,7 @@ export class Paxos {
     const atDecided = chained.find(({ slot }) => slot === core.decided);
     if (atDecided !== undefined && !core.log.agreesWith(atDecided)) return false;
     // Promises are relative to the log before this change, and a leader's log must not change.
-    const isBeaten = this.shared.leading !== null && !core.holds(after, chained);
+    const isBeaten = this.shared.leading !== null && !core.hasEntries(after, chained);
     const wasPreparing = this.election.phase === 'preparing';
     if (isBeaten || wasPreparing) this.stepDown();
     core.takeChosen(after, chained);
@@ -249,24 +249,25 @@ export class Paxos {
     this.shared.leading?.forget(peer);
   }
 
-  /** Keeps this replica from leading and from promising until it is released. */
-  hold(isHeld: boolean): void {
-    if (isHeld === this.core.isHeld) return;
-    this.core.isHeld = isHeld;
+  /** While `isBarred`, this replica neither leads nor promises. It still follows a leader. */
+  setBarredFromElections(isBarred: boolean): void {
+    if (isBarred === this.core.isBarred) return;
+    this.core.isBarred = isBarred;
     const { election } = this;
-    if (isHeld && this.status.role !== 'follower') this.stepDown();
-    // A pre-vote that began during the hold lacks this replica's own grant.
-    if (!isHeld && (election.phase === 'preVoting' || this.electsItself)) election.start();
+    if (isBarred && this.status.role !== 'follower') this.stepDown();
+    // A pre-vote that began while it was barred lacks this replica's own grant.
+    if (!isBarred && (election.phase === 'preVoting' || this.electsItself)) election.start();
     this.settle();
   }
 
   /**
    * Keeps this replica from following a leader while its peers may still report a rollback. The
-   * leader may be deposed, and its log would hide the rollback. `hold` does the same for elections.
+   * leader may be deposed, and its log would hide the rollback. `setBarredFromElections` does the
+   * same for elections.
    */
-  abstain(abstains: boolean): void {
+  setIgnoresLeaders(ignoresLeaders: boolean): void {
     const { unanswered } = this;
-    this.shared.abstains = abstains;
+    this.shared.ignoresLeaders = ignoresLeaders;
     this.unanswered = null;
     if (unanswered !== null) this.receive(unanswered.from, unanswered.message);
   }
@@ -275,7 +276,7 @@ export class Paxos {
    * Sets whether another replica now votes under this one's id. If so, this one must not lead:
    * peers unaware of the replacement could elect it as a second leader.
    */
-  replaced(isReplaced: boolean): void {
+  setReplaced(isReplaced: boolean): void {
     if (isReplaced && !this.core.isReplaced) this.stepDown();
     this.core.isReplaced = isReplaced;
   }
@@ -375,7 +376,7 @@ export class Paxos {
 
   private dispatchFromLeader(from: number, message: FromLeader): void {
     if (this.acceptor.refuses(from, message) || this.acceptor.ignores(message)) return;
-    if (this.shared.abstains) {
+    if (this.shared.ignoresLeaders) {
       if (message.type === 'heartbeat') this.unanswered = { from, message };
       return;
     }

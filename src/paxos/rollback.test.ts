@@ -117,9 +117,9 @@ describe('a rolled-back voter', () => {
   });
 
   it('does not lead alone while it lacks a configuration that a peer has', () => {
-    const core = new Paxos({ ...singleNodeOptions(testChain), isHeld: true });
+    const core = new Paxos({ ...singleNodeOptions(testChain), isBarred: true });
     core.recall(watermark(2, 3, 9), 2);
-    core.hold(false);
+    core.setBarredFromElections(false);
     for (let i = 0; i < 200; i++) core.tick();
     expect(core.drain().writes.map(({ kind }) => kind)).toEqual(['state']);
     expect(core.status.promised).toEqual(ballot(3));
@@ -292,12 +292,12 @@ it('a voter that does not count follows the leader, but decides nothing', () => 
 
 it('an abstaining voter follows no leader, and answers the last heartbeat when it stops', () => {
   const trio = new Trio();
-  trio.core(3).hold(true);
-  trio.core(3).abstain(true);
+  trio.core(3).setBarredFromElections(true);
+  trio.core(3).setIgnoresLeaders(true);
   trio.run();
   expect(trio.leaders).toHaveLength(1);
   expect([trio.core(3).status.leaderId, trio.core(3).status.lastSlot]).toEqual([null, 0]);
-  trio.core(3).abstain(false);
+  trio.core(3).setIgnoresLeaders(false);
   trio.exchange(6);
   expect([trio.core(3).status.leaderId, trio.core(3).status.decidedSlot]).toEqual([
     trio.leaders[0],
@@ -308,10 +308,10 @@ it('an abstaining voter follows no leader, and answers the last heartbeat when i
 it('a held voter promises nothing until it is released', () => {
   const trio = new Trio();
   trio.down.add(3);
-  trio.core(2).hold(true);
+  trio.core(2).setBarredFromElections(true);
   trio.run();
   expect([trio.leaders, trio.core(2).status.promised]).toEqual([[], NO_BALLOT]);
-  trio.core(2).hold(false);
+  trio.core(2).setBarredFromElections(false);
   trio.run();
   expect(trio.leaders).toHaveLength(1);
 });

@@ -65,7 +65,7 @@ export function planElection(
   };
 }
 
-export function isHeld({ unheard, awaited, serverAhead }: ElectionPlan): boolean {
+export function isBarred({ unheard, awaited, serverAhead }: ElectionPlan): boolean {
   return unheard.length > 0 || awaited !== null || serverAhead !== null;
 }
 

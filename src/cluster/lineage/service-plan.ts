@@ -60,7 +60,7 @@ export interface LineageFinding {
 
 export interface ServicePlan {
   readonly holds: readonly ServiceHold[];
-  readonly holdsElections: boolean;
+  readonly barsElections: boolean;
   /** What `quoll resolve` can settle: `side` is this server's, and `rival` the other. */
   readonly conflict:
     | (LineageFinding & { readonly side: Row['side']; readonly rival: Relation })
@@ -85,8 +85,8 @@ export function planService(facts: LineageFacts, before: readonly ServiceHold[])
   const conflict = conflictOf(facts, holds);
   const misplaced = misplacedOf(facts, holds);
   const isReplaced = holds.some(({ by }) => by === 'successor');
-  const holdsElections = isReplaced || misplaced?.code === 'foreign-volume';
-  return { holds, holdsElections, conflict, misplaced, successor: successorToJoin(facts) };
+  const barsElections = isReplaced || misplaced?.code === 'foreign-volume';
+  return { holds, barsElections, conflict, misplaced, successor: successorToJoin(facts) };
 }
 
 /** The table of states in `runtime/lineage/README.md`: what one answer does to a hold. */

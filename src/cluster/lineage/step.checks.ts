@@ -55,10 +55,10 @@ function hasCause(facts: StepFacts, one: Neighbor): boolean {
   return relation === 'unrelated' && facts.isSoleCreator && one.hasDialled && hasQuorum(reply);
 }
 
-function checkEffects({ holds, holdsElections, conflict, misplaced }: ServicePlan): void {
+function checkEffects({ holds, barsElections, conflict, misplaced }: ServicePlan): void {
   const isReplaced = holds.some(({ by }) => by === 'successor');
   check(
-    holdsElections === (isReplaced || misplaced?.code === 'foreign-volume'),
+    barsElections === (isReplaced || misplaced?.code === 'foreign-volume'),
     'only a successor or a foreign volume keeps a server out of elections, and both do',
   );
   const refusesClients = holds.some(({ by }) => by !== 'successor');

@@ -46,7 +46,7 @@ export interface LineageStep {
 }
 
 export const FIRST_STATE: LineageState = {
-  plan: { holds: [], holdsElections: false, conflict: null, misplaced: null },
+  plan: { holds: [], barsElections: false, conflict: null, misplaced: null },
   releasedMs: Number.NEGATIVE_INFINITY,
   look: 'waiting',
 };

@@ -183,9 +183,9 @@ export class PaxosCluster implements World {
     const latestId = Math.max(...others.map((other) => other.configurationId));
     member.restore(copy);
     // Like a server, it starts held. Its own campaign could otherwise restore the lost promise.
-    member.start({ isHeld: true });
+    member.start({ isBarred: true });
     member.step((paxos) => paxos.recall(remembered, latestId));
-    member.step((paxos) => paxos.hold(false));
+    member.step((paxos) => paxos.setBarredFromElections(false));
     while (storage.queue.length > 0) member.completeWrite();
     this.trace(`roll back ${id} to ${describeMember(member)}`);
     // A message does not outlive its connection, and each peer notices the new process.

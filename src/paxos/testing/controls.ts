@@ -51,14 +51,14 @@ export const CONTROLS: Readonly<Record<ControlName, Control>> = {
   },
   hold(cluster, member) {
     cluster.trace(`hold ${member.id}`);
-    member.step((paxos) => paxos.hold(true));
+    member.step((paxos) => paxos.setBarredFromElections(true));
   },
-  /** Only a starting replica abstains. */
+  /** Only a starting replica ignoresLeaders. */
   abstain(cluster, member) {
     cluster.crash(member);
     cluster.start(member);
     cluster.trace(`abstain ${member.id}`);
-    member.step((paxos) => paxos.abstain(true));
+    member.step((paxos) => paxos.setIgnoresLeaders(true));
   },
   uncount(cluster, member, prng) {
     const peer = peerOf(cluster, member, prng);
@@ -68,7 +68,7 @@ export const CONTROLS: Readonly<Record<ControlName, Control>> = {
   },
   replace(cluster, member) {
     cluster.trace(`replace ${member.id}`);
-    member.step((paxos) => paxos.replaced(true));
+    member.step((paxos) => paxos.setReplaced(true));
   },
   release,
   campaignLast(cluster, member) {
@@ -93,12 +93,12 @@ export const CONTROLS: Readonly<Record<ControlName, Control>> = {
 /** Ends whatever a control has imposed on this replica. */
 export function release(cluster: PaxosCluster, member: PaxosNode): void {
   cluster.trace(`release ${member.id}`);
-  member.step((paxos) => paxos.replaced(false));
+  member.step((paxos) => paxos.setReplaced(false));
   for (const { id } of cluster.all) {
     if (id !== member.id) member.step((paxos) => paxos.setCounted(id, true));
   }
-  member.step((paxos) => paxos.abstain(false));
-  member.step((paxos) => paxos.hold(false));
+  member.step((paxos) => paxos.setIgnoresLeaders(false));
+  member.step((paxos) => paxos.setBarredFromElections(false));
 }
 
 function receiveBytes(paxos: Paxos, from: number): void {

@@ -134,7 +134,7 @@ export class PaxosNode {
   }
 
   /** Recovers from the disk, with a random prefix of the decided entries applied. */
-  start({ isHeld = false }: { readonly isHeld?: boolean } = {}): void {
+  start({ isBarred = false }: { readonly isBarred?: boolean } = {}): void {
     const { storage, world, options, hooks } = this;
     hooks.recover(storage);
     const { base } = storage;
@@ -157,7 +157,7 @@ export class PaxosNode {
       entries: storage.behind(slot),
       isCorrupt: storage.isCorrupt,
       lacksStopSign: this.lacksStopSign(slot),
-      isHeld,
+      isBarred,
       onStuck: () => {},
     });
     this.step(() => {});

@@ -251,9 +251,9 @@ export const PLANTED_BUGS: readonly PlantedBug[] = [
   }),
   bug('a ballot of an earlier configuration counts in the next', 'inherited stop-sign', 5000, {
     ...broken(({ core }) => {
-      replaceMethod(core, 'takeForce', (takeForce) => (...args) => {
+      replaceMethod(core, 'switchConfiguration', (switchConfiguration) => (...args) => {
         const { accepted } = core;
-        takeForce(...args);
+        switchConfiguration(...args);
         core.accepted = accepted;
       });
     }),

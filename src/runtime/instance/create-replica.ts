@@ -138,7 +138,7 @@ function createPaxos(
     isCorrupt: storage.isCorrupt || isIncomplete,
     lacksStopSign: isIncomplete,
     isOutside: role.isDynamic,
-    isHeld: member !== null,
+    isBarred: member !== null,
     onStuck: () => member?.leaveSlowLinks(timeouts),
     probeBase: io.messageNumberBase,
   });

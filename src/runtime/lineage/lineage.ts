@@ -201,8 +201,8 @@ export class LineageDriver {
     return this.order === NO_ORDER;
   }
 
-  get holdsElections(): boolean {
-    return this.isLooking || this.plan.holdsElections || this.departure !== null;
+  get barsElections(): boolean {
+    return this.isLooking || this.plan.barsElections || this.departure !== null;
   }
 
   /** A starting server first looks for relatives, while it loads and its other checks run. */

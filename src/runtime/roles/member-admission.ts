@@ -5,7 +5,7 @@ import { PeerAdmission } from '../../cluster/admission/admission.ts';
 import { DUPLICATE_ID } from '../../cluster/admission/duplicate-ids.ts';
 import {
   type ElectionPlan,
-  isHeld,
+  isBarred,
   planElection,
   votersToAsk,
 } from '../../cluster/admission/election-plan.ts';
@@ -63,11 +63,11 @@ export class MemberAdmission {
     readonly history: HistoryOptions;
   } | null = null;
   private election: ElectionPlan | null = null;
-  private isHeld = true;
+  private isBarred = true;
   /** The configuration in which the last review found nothing to ask or to wait for. */
   private settledIn: Configuration | null = null;
   /** Until each voter has had the chance to report a rollback, and those claims are checked. */
-  private abstains = true;
+  private ignoresLeaders = true;
   private hasNotedUse = false;
   private stops: (() => void)[] = [];
   private wasLeading = false;
@@ -128,7 +128,7 @@ export class MemberAdmission {
     if (replica === undefined || replica.paxos.status.leaderId !== null) return null;
     const { role, canElect } = this.options;
     const awaitsAnswers = this.election?.awaited != null && !role.startWait.isOver;
-    if (!this.abstains && !awaitsAnswers && !role.lineage.isLooking) return null;
+    if (!this.ignoresLeaders && !awaitsAnswers && !role.lineage.isLooking) return null;
     if (this.gate.reportedLeader !== null) return 'hears-leader';
     return canElect(replica) ? 'reaches-quorum' : null;
   }
@@ -142,7 +142,7 @@ export class MemberAdmission {
     this.running = { replica, history, startedMs: clock.monotonicMs() };
     role.startWait.begin();
     this.gate.start(replica, config.forceSync);
-    paxos.abstain(this.abstains);
+    paxos.setIgnoresLeaders(this.ignoresLeaders);
     this.stops = [
       startTask(clock, 'admission', () => this.poll(replica, config)),
       startTask(clock, 'peerNotes', () => peerNotes.saveIfDue()),
@@ -163,7 +163,7 @@ export class MemberAdmission {
     const isSettled =
       replica.hasLeader &&
       replica.paxos.status.configuration === this.settledIn &&
-      !this.options.role.lineage.holdsElections;
+      !this.options.role.lineage.barsElections;
     if (!isSettled) this.reviewElection(replica, startedMs);
     if (replica.isLeading && !this.wasLeading) this.addressBook.review(true);
     this.wasLeading = replica.isLeading;
@@ -273,20 +273,20 @@ export class MemberAdmission {
     const intervalMs = hasQuorum ? PROBE_INTERVAL_AFTER_QUORUM_MS : PROBE_INTERVAL_MS;
     peerPoll.poll('probe', peers, intervalMs, () => this.tick());
     this.election = planElection(facts, peerPoll.read('probe', peers), this.election);
-    if (this.abstains && this.election.unheard.length === 0 && !this.gate.isCheckingClaim) {
-      this.abstains = false;
-      replica.paxos.abstain(false);
+    if (this.ignoresLeaders && this.election.unheard.length === 0 && !this.gate.isCheckingClaim) {
+      this.ignoresLeaders = false;
+      replica.paxos.setIgnoresLeaders(false);
       replica.turn.wake();
     }
-    const wasHeld = this.isHeld;
-    this.isHeld =
-      isHeld(this.election) ||
-      role.lineage.holdsElections ||
+    const wasBarred = this.isBarred;
+    this.isBarred =
+      isBarred(this.election) ||
+      role.lineage.barsElections ||
       (this.gate.isCheckingClaim && !replica.hasLeader);
-    const isWaiting = this.isHeld || this.abstains || asked.length > 0;
+    const isWaiting = this.isBarred || this.ignoresLeaders || asked.length > 0;
     this.settledIn = isWaiting ? null : facts.configuration;
-    if (this.isHeld === wasHeld) return;
-    replica.paxos.hold(this.isHeld);
+    if (this.isBarred === wasBarred) return;
+    replica.paxos.setBarredFromElections(this.isBarred);
     replica.turn.wake();
   }
 

@@ -65,7 +65,7 @@ export class NoLeaderReporter {
       return null;
     const { serverId, unresolvedHosts, lineage } = this.options.role;
     // These have reasons of their own.
-    if (lineage.plan.holdsElections || rejectedCredentials(this.options.role).length > 0)
+    if (lineage.plan.barsElections || rejectedCredentials(this.options.role).length > 0)
       return null;
     const idsOf = (test: (member: PeerAddress) => boolean): number[] =>
       this.peering.known.others().flatMap((member) => (test(member) ? [member.serverId] : []));

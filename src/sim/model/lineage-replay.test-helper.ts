@@ -153,7 +153,7 @@ class LineageReplay {
   }
 
   private voters(): LineageServer[] {
-    return this.running(this.old).filter(({ lineage }) => !lineage.holdsElections);
+    return this.running(this.old).filter(({ lineage }) => !lineage.barsElections);
   }
 
   private async read({ lineage }: LineageServer): Promise<void> {
@@ -216,7 +216,7 @@ class LineageReplay {
     const isInContact = connected.size > 0;
     const findsNew = connected.has(old) && fresh !== undefined;
     const newRefuses = fresh?.refusesClients === true;
-    const oldWaits = olds.some(({ lineage }) => lineage.holdsElections || lineage.refusesClients);
+    const oldWaits = olds.some(({ lineage }) => lineage.barsElections || lineage.refusesClients);
     const newWrites = fresh !== undefined && successor.hasLeader && !newRefuses;
     const hadLeader = olds.some(({ lineage }) => lineage.note.live.leaderlessMs < OUTAGE_MS);
     const isKept = servers.some(({ hasData, log }) => hasData && log.length > 1);

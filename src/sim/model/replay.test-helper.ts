@@ -204,8 +204,8 @@ export class Replay {
   }
 
   private holdWhileAwaiting({ paxos }: ModelServer): void {
-    paxos.hold(this.awaited !== null);
-    paxos.abstain(this.awaited !== null);
+    paxos.setBarredFromElections(this.awaited !== null);
+    paxos.setIgnoresLeaders(this.awaited !== null);
   }
 
   protected heartbeat(leader: ModelServer, peers: ModelServer[], types: readonly string[]): void {

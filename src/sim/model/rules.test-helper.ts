@@ -65,7 +65,7 @@ export const SWITCH_OFF: Record<string, () => void> = {
     replace(Leader, 'onHeartbeatReply', (_, old, from, reply) =>
       old(from, { ...reply, isRolledBack: false }),
     ),
-  ABSTAIN: () => replace(Paxos, 'abstain', () => {}),
+  ABSTAIN: () => replace(Paxos, 'setIgnoresLeaders', () => {}),
   START_STATE: () => replace(StartupWatermarks, 'stateFor', () => null),
   SAVED_START_STATE: () => replace(StartupWatermarks, 'saveFor', () => true),
   SAVED_MARK: () =>
