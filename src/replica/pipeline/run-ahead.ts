@@ -76,8 +76,8 @@ export class StalledDiskRunAhead {
   }
 
   /**
-   * While writes are held: puts the applied entries on disk without acknowledging them. The hold
-   * may be waiting for a snapshot, which in turn waits for the log.
+   * While writes are suspended: puts the applied entries on disk without acknowledging them. The
+   * suspension may be waiting for a snapshot, which in turn waits for the log.
    */
   async storeForWaiters(): Promise<void> {
     const waiters = [...this.waiters];

@@ -111,15 +111,15 @@ describe('disk writes', () => {
     expect(bench.calls).toEqual(['state', 'append 1 decided 0', 'carried out']);
   });
 
-  it('report the write in flight only after a hold has ended', async () => {
+  it('report the write in flight only after a suspension has ended', async () => {
     const bench = new Bench();
     bench.writes.add([append(1)]);
-    const paused = bench.writes.hold();
+    const paused = bench.writes.suspend();
     bench.end();
     await paused;
     bench.nowMs = 70;
     expect([bench.durable, bench.writes.isIdle, bench.writes.waitedMs]).toEqual([[], false, 70]);
-    bench.writes.release();
+    bench.writes.resume();
     expect([bench.durable, bench.writes.isIdle, bench.writes.waitedMs]).toEqual([[1], true, 0]);
   });
 

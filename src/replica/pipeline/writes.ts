@@ -62,12 +62,12 @@ export class DiskWriteQueue {
   /** Bytes of entries that are not durable yet. */
   pendingBytes = 0;
   private failed = false;
-  /** Whether writes are suspended, from `hold` until `release`. */
-  isHeld = false;
-  /** While held: the writes up to this number may still be performed. */
+  /** Whether writes are suspended, from `suspend` until `resume`. */
+  isSuspended = false;
+  /** While suspended: the writes up to this number may still be performed. */
   private allowed = 0;
-  /** While held: since when a write has been waiting or unreported. */
-  private heldSinceMs: number | null = null;
+  /** While suspended: since when a write has been waiting or unreported. */
+  private suspendedSinceMs: number | null = null;
   /** The number of writes that have been reported as complete. */
   private reported = 0;
   private onPaused: (() => void)[] = [];
@@ -91,15 +91,15 @@ export class DiskWriteQueue {
     return this.inFlight === 0 && this.queue.length === 0 && this.reported === this.done;
   }
 
-  /** How long the call in flight has taken so far. A hold looks like a stalled disk. */
+  /** How long the call in flight has taken so far. A suspension looks like a stalled disk. */
   get waitedMs(): number {
-    if (this.heldSinceMs !== null) return this.clock.monotonicMs() - this.heldSinceMs;
+    if (this.suspendedSinceMs !== null) return this.clock.monotonicMs() - this.suspendedSinceMs;
     return this.inFlight === 0 ? 0 : this.clock.monotonicMs() - this.startedMs;
   }
 
   /** The part of `waitedMs` that counts against the disk. */
   get diskWaitedMs(): number {
-    if (this.heldSinceMs !== null || this.inFlight === 0) return this.waitedMs;
+    if (this.suspendedSinceMs !== null || this.inFlight === 0) return this.waitedMs;
     return this.stopwatch.elapsedMs(this.clock.monotonicMs());
   }
 
@@ -121,25 +121,25 @@ export class DiskWriteQueue {
     if (this.inFlight === 0) this.next();
   }
 
-  /** Starts and reports no write until `release`. Resolves when the call in flight has ended. */
-  hold(): Promise<void> {
-    this.isHeld = true;
+  /** Starts and reports no write until `resume`. Resolves when the call in flight has ended. */
+  suspend(): Promise<void> {
+    this.isSuspended = true;
     this.allowed = 0;
     return this.paused();
   }
 
-  /** During a hold: performs the queued writes, but reports them only at `release`. */
+  /** While suspended: performs the queued writes, but reports them only at `resume`. */
   writeUnreported(): Promise<void> {
-    assert(this.isHeld && this.inFlight === 0, 'the writes are not held');
+    assert(this.isSuspended && this.inFlight === 0, 'the writes are not suspended');
     this.allowed = this.done + this.queue.length;
     this.next();
     return this.paused();
   }
 
-  release(): void {
-    this.isHeld = false;
+  resume(): void {
+    this.isSuspended = false;
     this.allowed = 0;
-    this.heldSinceMs = null;
+    this.suspendedSinceMs = null;
     if (this.inFlight === 0) this.next();
     if (this.reported < this.done && !this.failed) this.report(null);
   }
@@ -152,8 +152,8 @@ export class DiskWriteQueue {
   private next(): void {
     const first = this.queue[0];
     if (first === undefined || this.failed) return;
-    if (this.isHeld) {
-      this.heldSinceMs ??= this.clock.monotonicMs();
+    if (this.isSuspended) {
+      this.suspendedSinceMs ??= this.clock.monotonicMs();
       if (this.done >= this.allowed) return;
     }
     this.append = null;
@@ -203,7 +203,7 @@ export class DiskWriteQueue {
     if (append !== null) this.recentAppends.record(this.lastDiskMs, this.lastEndMs);
     // Start the next write first, so that the disk works while this one's results are processed.
     this.next();
-    if (this.isHeld) this.heldSinceMs ??= this.lastEndMs;
+    if (this.isSuspended) this.suspendedSinceMs ??= this.lastEndMs;
     else this.report(append);
     if (this.inFlight === 0 && this.onPaused.length > 0) this.notePause();
   }

@@ -4,11 +4,11 @@
 // that the files which a restart needs are still at their paths.
 //
 // If some are missing, storage restores them from its descriptors and from memory, and a new
-// snapshot replaces the closed ones. While the log is broken, the replica's disk writes are held,
-// so that none is acknowledged. To the rest of the server, that looks like a stalled disk. If the
-// whole directory is gone (detached), nothing shows that the paths are still this server's, so
-// nothing is restored. The process keeps running, because its memory may be the only copy of the
-// data, and `LastSnapshotSaver` saves that when there is a place for it.
+// snapshot replaces the closed ones. While the log is broken, the replica's disk writes are
+// suspended, so that none is acknowledged. To the rest of the server, that looks like a stalled
+// disk. If the whole directory is gone (detached), nothing shows that the paths are still this
+// server's, so nothing is restored. The process keeps running, because its memory may be the only
+// copy of the data, and `LastSnapshotSaver` saves that when there is a place for it.
 
 import { errorOf } from '../../base/error-of.ts';
 import { type Clock, sleep } from '../../io/clock.ts';
@@ -55,7 +55,7 @@ export class DeletedFileMonitor {
   private hasRequested = false;
   private hasFailed = false;
   private isWritable = true;
-  /** Writes are held, but one that began earlier is still in flight. */
+  /** Writes are suspended, but one that began earlier is still in flight. */
   private isPausing = false;
   private checking: Promise<void> = Promise.resolve();
   private isChecking = false;
@@ -83,7 +83,7 @@ export class DeletedFileMonitor {
       // It fails every write of its clients, which another server would accept.
       return [isDetachedAlone ? { ...lost, clients: 'disconnected' } : lost];
     }
-    const code = this.options.replica.writes.isHeld ? 'log-missing' : 'files-missing';
+    const code = this.options.replica.writes.isSuspended ? 'log-missing' : 'files-missing';
     return [...conditions, { code }];
   }
 
@@ -93,7 +93,7 @@ export class DeletedFileMonitor {
     this.startCheck();
   }
 
-  /** Resolves when no check is running. Held writes stay held. */
+  /** Resolves when no check is running. Suspended writes stay suspended. */
   stop(): Promise<void> {
     this.isStopped = true;
     this.task?.stop();
@@ -118,7 +118,7 @@ export class DeletedFileMonitor {
     this.checking = this.check(false).then(() => {
       this.isChecking = false;
       const isRepairing =
-        (this.missing !== null || this.options.replica.writes.isHeld) &&
+        (this.missing !== null || this.options.replica.writes.isSuspended) &&
         !this.isDetached &&
         !this.hasFailed;
       this.task?.sleep(isRepairing ? REPAIR_STEP_MS : CHECK_MS);
@@ -164,11 +164,11 @@ export class DeletedFileMonitor {
    */
   private async inspect(): Promise<MissingFiles | null> {
     const { clock, storage, replica } = this.options;
-    if (!replica.writes.isHeld) {
+    if (!replica.writes.isSuspended) {
       const found = await storage.neededFiles.inspect();
       if (!found.isLogBroken) return found;
       this.isPausing = true;
-      const paused = replica.writes.hold().then(() => {
+      const paused = replica.writes.suspend().then(() => {
         this.isPausing = false;
       });
       await Promise.race([paused, sleep(clock, REPAIR_STEP_MS)]);
@@ -211,7 +211,7 @@ export class DeletedFileMonitor {
     }
     if (this.isStopped) return;
     if (snapshotter.owesRepair) startSnapshot();
-    if (replica.writes.isHeld) await replica.runAhead.storeForWaiters();
+    if (replica.writes.isSuspended) await replica.runAhead.storeForWaiters();
   }
 
   private wantsSnapshot(found: MissingFiles): boolean {
@@ -229,7 +229,7 @@ export class DeletedFileMonitor {
     if (this.missing !== null) logger.info({}, 'the files needed for a restart are complete again');
     this.missing = null;
     this.hasRequested = false;
-    if (replica.writes.isHeld) replica.writes.release();
+    if (replica.writes.isSuspended) replica.writes.resume();
     await storage.neededFiles.lastSnapshot.discard();
   }
 }

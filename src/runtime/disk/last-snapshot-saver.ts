@@ -79,7 +79,7 @@ export class LastSnapshotSaver {
     const { place, paths } = this;
     if (place !== 'original' && place !== 'new') return;
     if (!isLast && io.clock.monotonicMs() < (this.retryAtMs ?? Number.NEGATIVE_INFINITY)) return;
-    // An ordinary snapshot may be waiting for the log, whose writes are held.
+    // An ordinary snapshot may be waiting for the log, whose writes are suspended.
     replica.runAhead.rejectWaiters(new DiskError('ENOENT', paths.own, `${paths.own} is lost`));
     await snapshotter.settled();
     const { slot, zxid } = replica.state;

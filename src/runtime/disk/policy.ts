@@ -108,7 +108,7 @@ export class DiskFaultPolicy {
   /** The server may still serve from memory, but it adds nothing to a quorum. */
   get isBlocked(): boolean {
     const { runAhead, writes } = this.options.replica;
-    return runAhead.waitedMs > this.options.stallMs && !this.isExhausted && !writes.isHeld;
+    return runAhead.waitedMs > this.options.stallMs && !this.isExhausted && !writes.isSuspended;
   }
 
   /** Blocked by the disk itself, and not by a lack of space or of CPU time. */

@@ -425,7 +425,7 @@ export class ReplicaInstance {
   private async settleDisk(): Promise<void> {
     await this.files.stop();
     // No client or peer is connected, so this acknowledges nothing.
-    if (this.replica.writes.isHeld) this.replica.writes.release();
+    if (this.replica.writes.isSuspended) this.replica.writes.resume();
     await new Promise<void>((resolve) => this.replica.whenWritten(resolve));
     // The peer's snapshot replaces it. A repair is finished, in case the installation fails.
     if (!this.snapshotter.owesRepair) this.replica.state.abandonSnapshot();

@@ -86,7 +86,7 @@ function roleOf(
       state: { slot: 0 },
       liveness: { lag: new LagMeter(), sampleLag: () => {} },
       writes: {
-        isHeld: false,
+        isSuspended: false,
         get diskWaitedMs() {
           return replica.stalledMs ?? replica.heldUpMs;
         },

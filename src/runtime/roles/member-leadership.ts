@@ -69,7 +69,7 @@ export class MemberLeadership implements VoterDisks {
   get own(): Candidacy {
     const { role, storage, replica, canElect } = this.options;
     const { diskStallMs } = role.peerIo.timeouts.configured;
-    const isStalled = replica.runAhead.stalledMs > diskStallMs || replica.writes.isHeld;
+    const isStalled = replica.runAhead.stalledMs > diskStallMs || replica.writes.isSuspended;
     const hasGoodDisk = storage.log.hasDiskSpace && !isStalled;
     return { priority: this.priority, isHealthy: hasGoodDisk && canElect() };
   }
