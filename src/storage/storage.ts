@@ -27,7 +27,7 @@ import { SnapshotInstall } from './snapshots/install.ts';
 import type { SnapshotHeader } from './snapshots/snapshot-file.ts';
 import { Snapshots } from './snapshots/snapshots.ts';
 import type { StagedSnapshot } from './snapshots/staged-snapshot.ts';
-import type { LogHolds } from './space/log-holds.ts';
+import type { LogHolds } from './space/log-pins.ts';
 import { removeOldSegments } from './space/purge.ts';
 import { ReclaimingDisk, SpaceReclaimer } from './space/reclaimer.ts';
 import { DiskSpaceReserve } from './space/reserve.ts';

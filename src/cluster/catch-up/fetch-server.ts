@@ -14,7 +14,7 @@ import { putAnchor, putBallotRanges } from '../transport/fields.ts';
 import { type FrameHandler, type FrameStream, FrameType } from '../transport/frames.ts';
 import { type Greeting, type Hello, Purpose } from '../transport/hello.ts';
 import type { PeerListener } from '../transport/listener.ts';
-import type { HoldSource } from './hold-server.ts';
+import type { HoldSource } from './log-pin-server.ts';
 
 const CHUNK_BYTES = 262_144;
 /** The most bytes buffered for a receiver before sending pauses. */

@@ -1,7 +1,7 @@
 import type { AdmissionStatus } from '../../cluster/admission/status.ts';
 import { serveFetches } from '../../cluster/catch-up/fetch-server.ts';
 import type { Fetcher } from '../../cluster/catch-up/fetcher.ts';
-import { serveLogHolds } from '../../cluster/catch-up/hold-server.ts';
+import { serveLogHolds } from '../../cluster/catch-up/log-pin-server.ts';
 import type { LeaderTransfer } from '../../cluster/leadership/transfer.ts';
 import { ObserverMaster } from '../../cluster/observers/observers.ts';
 import { MembershipReconciler } from '../../cluster/reconciler/reconciler.ts';

@@ -5,7 +5,7 @@ import { pointsAtLog } from '../../cluster/admission/addresses.ts';
 import type { FoundEnsemble } from '../../cluster/bootstrap/joining.ts';
 import { serveFetches } from '../../cluster/catch-up/fetch-server.ts';
 import { Fetcher } from '../../cluster/catch-up/fetcher.ts';
-import { serveLogHolds } from '../../cluster/catch-up/hold-server.ts';
+import { serveLogHolds } from '../../cluster/catch-up/log-pin-server.ts';
 import { parseAddress } from '../../cluster/gossip/address.ts';
 import type { DeliveredEntry } from '../../cluster/gossip/entries.ts';
 import { originOf } from '../../cluster/observers/origin.ts';

@@ -1,5 +1,5 @@
 import { assert } from '../../base/assert.ts';
-import { LogHoldClient } from '../../cluster/catch-up/hold-client.ts';
+import { LogHoldClient } from '../../cluster/catch-up/log-pin-client.ts';
 import { PeerPoll } from '../../cluster/peer-poll.ts';
 import { StartWait } from '../../cluster/start-wait.ts';
 import { Purpose } from '../../cluster/transport/hello.ts';

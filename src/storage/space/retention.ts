@@ -17,7 +17,7 @@ import type { StorageParts } from '../parts.ts';
 import type { Snapshots } from '../snapshots/snapshots.ts';
 import { UndoHistory } from '../undo/undo-history.ts';
 import { UndoShortfallMonitor } from '../undo/undo-shortfall-monitor.ts';
-import { LogHolds } from './log-holds.ts';
+import { LogHolds } from './log-pins.ts';
 import { purge, retainCountOf, SNAPSHOTS_KEPT_MIN } from './purge.ts';
 import type { Reclaimable } from './reclaimer.ts';
 import {
