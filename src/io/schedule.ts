@@ -78,7 +78,7 @@ const TABLE = {
   shutdownDrain: { periodMs: 250 },
   undoHistory: { periodMs: 5_000 },
   fullDisk: { periodMs: 1_000 },
-  logHold: { periodMs: 1_000 },
+  logPin: { periodMs: 1_000 },
 } as const;
 
 export type TaskName = keyof typeof TABLE;

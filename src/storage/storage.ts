@@ -27,7 +27,7 @@ import { SnapshotInstall } from './snapshots/install.ts';
 import type { SnapshotHeader } from './snapshots/snapshot-file.ts';
 import { Snapshots } from './snapshots/snapshots.ts';
 import type { StagedSnapshot } from './snapshots/staged-snapshot.ts';
-import type { LogHolds } from './space/log-pins.ts';
+import type { LogPins } from './space/log-pins.ts';
 import { removeOldSegments } from './space/purge.ts';
 import { ReclaimingDisk, SpaceReclaimer } from './space/reclaimer.ts';
 import { DiskSpaceReserve } from './space/reserve.ts';
@@ -544,9 +544,9 @@ export class Storage {
     }
   }
 
-  get holds(): LogHolds {
+  get pins(): LogPins {
     assert(this.retention !== null, 'the log is not open until recovery has read it');
-    return this.retention.holds;
+    return this.retention.pins;
   }
 
   /** Opens the newest snapshot. It is not purged until the handle is closed. */

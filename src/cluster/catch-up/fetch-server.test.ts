@@ -77,11 +77,11 @@ class Bench {
       newestSnapshotSlot: snapshotSlot,
       stateBytes: 10,
       isOld: (slot) => slot <= this.firstRecentSlot,
-      isHeldFor: () => false,
+      isPinnedFor: () => false,
       isForeignTo: () => false,
       onSnapshot: () => {},
-      holdLog: () => () => {},
-      advanceHold: () => {},
+      pinLog: () => () => {},
+      advancePin: () => {},
       baseAt: () => null,
       openNewestSnapshot: async () => {
         this.opened++;

@@ -14,7 +14,7 @@ import { putAnchor, putBallotRanges } from '../transport/fields.ts';
 import { type FrameHandler, type FrameStream, FrameType } from '../transport/frames.ts';
 import { type Greeting, type Hello, Purpose } from '../transport/hello.ts';
 import type { PeerListener } from '../transport/listener.ts';
-import type { HoldSource } from './log-pin-server.ts';
+import type { LogPinSource } from './log-pin-server.ts';
 
 const CHUNK_BYTES = 262_144;
 /** The most bytes buffered for a receiver before sending pauses. */
@@ -25,7 +25,7 @@ const LOG_FACTOR_MIN = 1.5;
 const SAVED_BYTES_MIN = 2_097_152;
 
 /** The log and snapshots that peers can fetch. */
-export interface FetchSource extends HoldSource {
+export interface FetchSource extends LogPinSource {
   /** The size of the change buffer, which is assumed for the receiver too. */
   readonly historyBytes: number;
   /** What slot 1 follows. */
@@ -37,10 +37,10 @@ export interface FetchSource extends HoldSource {
   logBytes(fromSlot: number, toSlot: number): number;
   /** Grows by the size of each record that is appended to the log. */
   readonly bytesAppended: number;
-  /** Whether the log reaches back to the anchor of `slot` only for the history, or for a hold. */
+  /** Whether the log reaches back to the anchor of `slot` only for the history, or for a pin. */
   isOld(slot: number): boolean;
-  /** Whether the entry of `slot` is held for that replica. */
-  isHeldFor(identity: Uint8Array, slot: number): boolean;
+  /** Whether the entry of `slot` is pinned for that replica. */
+  isPinnedFor(identity: Uint8Array, slot: number): boolean;
   /** The snapshot that the log begins with, if that is the one of `slot`. */
   baseAt(slot: number): Anchor | null;
   /** The latest decided entry at or before `slot` whose hash is known without reading the log. */
@@ -227,12 +227,14 @@ class FetchRequestHandler implements FrameHandler {
       : entries.slice(0, tagged);
   }
 
-  /** A hold does not serve a receiver that has lost more ground than another snapshot costs. */
+  /** A pin does not serve a receiver that has lost more ground than another snapshot costs. */
   private mayRead(slot: number): boolean {
     const { source, hello } = this;
     if (hello.wantsHistory === true || !source.isOld(slot)) return true;
     const lostBytes = this.backlogBytes - this.backlogBytesMin;
-    return source.isHeldFor(hello.identity, slot) && lostBytes < costOf(source.newestSnapshotBytes);
+    return (
+      source.isPinnedFor(hello.identity, slot) && lostBytes < costOf(source.newestSnapshotBytes)
+    );
   }
 
   private sendBacklog(): void {
@@ -328,7 +330,7 @@ class FetchRequestHandler implements FrameHandler {
   private async sendContent(snapshot: SnapshotHandle): Promise<void> {
     const isDoubtful = this.isDoubtful(snapshot.slot);
     this.source.onSnapshot();
-    const release = this.source.holdLog(this.hello.identity, snapshot.slot);
+    const release = this.source.pinLog(this.hello.identity, snapshot.slot);
     try {
       const chunk = new Uint8Array(CHUNK_BYTES);
       for (let at = 0; at < snapshot.bytes && !this.isClosed; ) {

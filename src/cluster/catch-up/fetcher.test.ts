@@ -47,7 +47,7 @@ function fetcherInto(sink: SnapshotSink | null, ...hosts: readonly (readonly str
         identity: null,
       })),
     target,
-    hold: null,
+    pin: null,
     replica: {
       prefersSnapshot: () => false,
       keepsUndoHistory: () => history.isKept,

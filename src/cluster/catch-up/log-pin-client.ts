@@ -16,8 +16,8 @@ const LOADING_FACTOR = 5;
 export interface IncomingSnapshot {
   readonly slot: number;
   readonly sender: PeerAddress;
-  /** Where the sender was reached; null if its version holds no log. */
-  readonly holdAddress: Peer | null;
+  /** Where the sender was reached; null if its version pins no log. */
+  readonly pinAddress: Peer | null;
   readonly hello: Omit<Hello, 'purpose' | 'toServerId'>;
 }
 
@@ -25,7 +25,7 @@ export interface IncomingSnapshot {
  * Asks the sender of a snapshot to keep the log after it, until this server has received and loaded
  * the snapshot and has caught up. It outlives the replica instance, and must not refer to it.
  */
-export class LogHoldClient {
+export class LogPinClient {
   /** Null unless the sender should be asked first for the log. */
   preferredPeer: PeerAddress | null = null;
   private readonly io: PeerIo;
@@ -56,7 +56,7 @@ export class LogHoldClient {
     this.preferredPeer = snapshot.sender;
     this.behindAtMs = null;
     this.noteProgress(snapshot.slot);
-    this.stopRenewing = startTask(this.clock, 'logHold', () => this.renew());
+    this.stopRenewing = startTask(this.clock, 'logPin', () => this.renew());
     this.connect(snapshot);
   }
 
@@ -99,13 +99,13 @@ export class LogHoldClient {
     else if (nowMs - this.dialledAtMs >= REDIAL_MS) this.connect(snapshot);
   }
 
-  private connect({ sender, holdAddress, hello }: IncomingSnapshot): void {
-    if (holdAddress === null) return;
+  private connect({ sender, pinAddress, hello }: IncomingSnapshot): void {
+    if (pinAddress === null) return;
     this.dialledAtMs = this.io.nowMs();
-    const greeting = { ...hello, purpose: Purpose.hold, toServerId: sender.serverId };
+    const greeting = { ...hello, purpose: Purpose.logPin, toServerId: sender.serverId };
     const onClose = (): void => this.onClosed();
     const onFrame = (type: number): void => {
-      if (type === FrameType.hold) this.preferredPeer = sender;
+      if (type === FrameType.logPin) this.preferredPeer = sender;
     };
     const open = (frames: FrameStream) => {
       this.frames = frames;
@@ -113,12 +113,12 @@ export class LogHoldClient {
       this.clock.afterTurn(() => this.ask());
       return { onFrame, onClose };
     };
-    this.hangUp = dial(this.io, this.clock, holdAddress, greeting, open, onClose);
+    this.hangUp = dial(this.io, this.clock, pinAddress, greeting, open, onClose);
   }
 
   private ask(): void {
     if (this.frames === null || this.snapshot === null) return;
-    this.frames.begin(FrameType.hold).f64(this.reachedSlot);
+    this.frames.begin(FrameType.logPin).f64(this.reachedSlot);
     this.frames.end();
   }
 

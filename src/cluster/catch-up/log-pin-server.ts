@@ -3,27 +3,27 @@ import { type FrameStream, FrameType } from '../transport/frames.ts';
 import { type Hello, Purpose } from '../transport/hello.ts';
 import type { PeerListener } from '../transport/listener.ts';
 
-export interface HoldSource {
+export interface LogPinSource {
   /** How long a receiver may be silent: `Timeouts.fetchIdleMs`. */
   readonly idleMs: number;
   readonly clock: Clock;
   /** Keeps the log after `slot` for a replica. Returns the release. */
-  holdLog(identity: Uint8Array, slot: number): () => void;
+  pinLog(identity: Uint8Array, slot: number): () => void;
   /** That replica no longer needs the log up to `slot`. */
-  advanceHold(identity: Uint8Array, slot: number): void;
+  advancePin(identity: Uint8Array, slot: number): void;
 }
 
 /**
  * Keeps the log after a snapshot for as long as its receiver is connected and repeats the request.
- * The returned function ends all holds, whose connections would keep the replica in memory.
+ * The returned function ends all pins, whose connections would keep the replica in memory.
  */
-export function serveLogHolds(
+export function serveLogPins(
   listener: PeerListener,
-  source: HoldSource,
+  source: LogPinSource,
   refuse: (hello: Hello) => string | null,
 ): () => void {
   const connections = new Set<FrameStream>();
-  listener.serve(Purpose.hold, (hello, frames) => {
+  listener.serve(Purpose.logPin, (hello, frames) => {
     const reason = refuse(hello);
     if (reason !== null) return reason;
     connections.add(frames);
@@ -32,16 +32,16 @@ export function serveLogHolds(
     let release: (() => void) | null = null;
     return {
       onFrame: (type, payload) => {
-        if (type !== FrameType.hold) {
+        if (type !== FrameType.logPin) {
           frames.destroy();
           return;
         }
         const slot = payload.f64();
-        release ??= source.holdLog(hello.identity, slot);
-        source.advanceHold(hello.identity, slot);
+        release ??= source.pinLog(hello.identity, slot);
+        source.advancePin(hello.identity, slot);
         stopWaiting();
         stopWaiting = wait();
-        frames.begin(FrameType.hold);
+        frames.begin(FrameType.logPin);
         frames.end();
       },
       onClose: () => {
@@ -52,7 +52,7 @@ export function serveLogHolds(
     };
   });
   return () => {
-    listener.serve(Purpose.hold, null);
+    listener.serve(Purpose.logPin, null);
     for (const frames of connections) frames.destroy();
   };
 }

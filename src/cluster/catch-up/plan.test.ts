@@ -12,7 +12,7 @@ import {
 const FACTS: Facts = {
   peers: [2, 3, 4],
   from: 3,
-  holder: null,
+  pinningPeer: null,
   followsSnapshot: false,
   keepsUndoHistory: false,
   prefersSnapshot: false,
@@ -38,8 +38,15 @@ const plan = (state: State, facts: Partial<Facts>) =>
 test.each<[string, State, Partial<Facts>, number, boolean, State]>([
   ['the reporter of the lag', {}, {}, 1, true, { asked: 1, first: 1 }],
   ['the first peer if the reporter is unknown', {}, { from: 9 }, 0, true, { asked: 1 }],
-  ['the holder before the reporter', {}, { holder: 2 }, 0, true, { asked: 1 }],
-  ['the reporter if the holder is unknown', {}, { holder: 9 }, 1, true, { asked: 1, first: 1 }],
+  ['the pinningPeer before the reporter', {}, { pinningPeer: 2 }, 0, true, { asked: 1 }],
+  [
+    'the reporter if the pinningPeer is unknown',
+    {},
+    { pinningPeer: 9 },
+    1,
+    true,
+    { asked: 1, first: 1 },
+  ],
   ['the next peer, whoever reports', { asked: 1, first: 1 }, { from: 2 }, 2, false, { asked: 2 }],
   ['the first peer after the last', { asked: 2, first: 1 }, {}, 0, false, { asked: 3 }],
   ['a new round after the pause', { asked: 3 }, { isPauseOver: true }, 0, true, { asked: 4 }],

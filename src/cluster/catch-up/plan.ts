@@ -45,8 +45,8 @@ export interface Facts {
   readonly peers: readonly number[];
   /** The peer that has reported the lag. */
   readonly from: number;
-  /** The peer that holds its log for this server, unless it has failed since. */
-  readonly holder: number | null;
+  /** The peer that pins its log for this server, unless it has failed since. */
+  readonly pinningPeer: number | null;
   /** This server has just received a snapshot, so it has no history and needs no second one. */
   readonly followsSnapshot: boolean;
   readonly keepsUndoHistory: boolean;
@@ -81,7 +81,7 @@ export interface Outcome {
   readonly isComplete: boolean;
 }
 
-/** Asks the holder of the log or the reporter of the lag first, then each other peer in turn. */
+/** Asks the peer that pins the log, or the reporter of the lag first, then each other peer in turn. */
 export function planAttempt(before: CatchUp, facts: Facts): Plan {
   const { peers } = facts;
   // A quorum that needs this server lacks a peer, which may take seconds not to answer.
@@ -120,8 +120,8 @@ function withoutHistory(state: CatchUp, reason: string): CatchUp {
   return { ...state, history: { is: 'given-up', reason }, asked: 0 };
 }
 
-function firstPeerIndex({ peers, holder, from }: Facts): number {
-  const index = holder === null ? -1 : peers.indexOf(holder);
+function firstPeerIndex({ peers, pinningPeer, from }: Facts): number {
+  const index = pinningPeer === null ? -1 : peers.indexOf(pinningPeer);
   return index >= 0 ? index : Math.max(0, peers.indexOf(from));
 }
 

@@ -31,7 +31,7 @@ const OBSERVER_PURPOSES: readonly number[] = [
   Purpose.joining,
   Purpose.observing,
   Purpose.fetch,
-  Purpose.hold,
+  Purpose.logPin,
   Purpose.gossipKeys,
   Purpose.sessions,
 ];

@@ -58,7 +58,7 @@ export const FrameType = {
   /** Follows the welcome, if the hello has `offersPackedReports`. */
   packedReports: 37,
   backlog: 38,
-  hold: 39,
+  logPin: 39,
   lineage: 40,
   gossipKeys: 47,
   /** Frames on the gossip port. The numbers in between are used elsewhere. */

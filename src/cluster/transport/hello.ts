@@ -46,7 +46,7 @@ export const Purpose = {
   /** The same, from a member whose credentials have changed. The receiver tests the way back. */
   credentialsChanged: 26,
   /** The receiver of a snapshot asks its sender to keep the log after it. */
-  hold: 27,
+  logPin: 27,
 } as const;
 
 /** The `toServerId` of a joining observer that knows an address but no server id. */

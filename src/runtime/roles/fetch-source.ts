@@ -27,12 +27,12 @@ export function fetchSource(
       return storage.log.bytesAppended;
     },
     isOld: (slot) => {
-      const firstSlot = Math.max(storage.firstSlotWithoutUndo, storage.holds.firstUnheldSlot);
+      const firstSlot = Math.max(storage.firstSlotWithoutUndo, storage.pins.firstUnpinnedSlot);
       return firstSlot > storage.log.firstSlot && slot <= firstSlot;
     },
-    holdLog: (identity, slot) => storage.holds.take(hexOf(identity), slot),
-    advanceHold: (identity, slot) => storage.holds.advance(hexOf(identity), slot),
-    isHeldFor: (identity, slot) => storage.holds.covers(hexOf(identity), slot),
+    pinLog: (identity, slot) => storage.pins.take(hexOf(identity), slot),
+    advancePin: (identity, slot) => storage.pins.advance(hexOf(identity), slot),
+    isPinnedFor: (identity, slot) => storage.pins.covers(hexOf(identity), slot),
     baseAt: (slot) => {
       if (slot !== storage.log.firstSlot - 1) return null;
       return storage.snapshots.list().find((info) => info.slot === slot) ?? null;

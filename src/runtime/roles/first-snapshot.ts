@@ -46,7 +46,7 @@ export async function fetchFirstSnapshot(
       hello,
       peers: () => peers,
       target,
-      hold: null,
+      pin: null,
       replica: null,
       quorum: null,
     });

@@ -1,7 +1,7 @@
 import type { AdmissionStatus } from '../../cluster/admission/status.ts';
 import { serveFetches } from '../../cluster/catch-up/fetch-server.ts';
 import type { Fetcher } from '../../cluster/catch-up/fetcher.ts';
-import { serveLogHolds } from '../../cluster/catch-up/log-pin-server.ts';
+import { serveLogPins } from '../../cluster/catch-up/log-pin-server.ts';
 import type { LeaderTransfer } from '../../cluster/leadership/transfer.ts';
 import { ObserverMaster } from '../../cluster/observers/observers.ts';
 import { MembershipReconciler } from '../../cluster/reconciler/reconciler.ts';
@@ -221,7 +221,7 @@ export class MemberPeering implements Peering {
     serveFetches(role.listener, source, (hello) => this.known.refuse(hello), io.logger);
     const { heartbeatMs } = config.timeouts;
     this.stops = [
-      serveLogHolds(role.listener, source, (hello) => this.known.refuse(hello)),
+      serveLogPins(role.listener, source, (hello) => this.known.refuse(hello)),
       replica.timer.start((stalledMs, ticks) => this.tick(replica, stalledMs, ticks)),
       startTask(io.clock, 'sessionReports', () => replica.reportTouches(), heartbeatMs),
       startTask(io.clock, 'quorumCheck', () => {

@@ -422,7 +422,7 @@ export class MemberRole extends ReplicatedRole implements ServerRole {
     this.bootstrapper?.stop();
     this.stopReporting?.();
     this.peerPoll.stop();
-    this.logHold.end();
+    this.logPin.end();
     this.cancelHandoffTimer?.();
     this.published.stop();
     await this.lineage.stop();

@@ -5,7 +5,7 @@ import { pointsAtLog } from '../../cluster/admission/addresses.ts';
 import type { FoundEnsemble } from '../../cluster/bootstrap/joining.ts';
 import { serveFetches } from '../../cluster/catch-up/fetch-server.ts';
 import { Fetcher } from '../../cluster/catch-up/fetcher.ts';
-import { serveLogHolds } from '../../cluster/catch-up/log-pin-server.ts';
+import { serveLogPins } from '../../cluster/catch-up/log-pin-server.ts';
 import { parseAddress } from '../../cluster/gossip/address.ts';
 import type { DeliveredEntry } from '../../cluster/gossip/entries.ts';
 import { originOf } from '../../cluster/observers/origin.ts';
@@ -94,7 +94,7 @@ export class ObserverPeering implements Peering {
         ownSnapshots: options.ownSnapshots,
       },
       quorum: null,
-      hold: role.logHold,
+      pin: role.logPin,
       peers: () => this.sources(),
       target: this.target,
       onRefused: (from, after) => this.peers.refused(from, after),
@@ -187,7 +187,7 @@ export class ObserverPeering implements Peering {
     this.peers.start(replica);
     const { heartbeatMs } = config.timeouts;
     this.stops = [
-      serveLogHolds(listener, source, refuse),
+      serveLogPins(listener, source, refuse),
       replica.timer.start((stalledMs, ticks) => this.tick(replica, stalledMs, ticks)),
       startTask(clock, 'sessionReports', () => replica.reportTouches(), heartbeatMs),
       startTask(clock, 'helloTimeouts', () => listener.sweep()),
@@ -252,10 +252,10 @@ export class ObserverPeering implements Peering {
 
   /** The sender of a snapshot may be an observer that the next random choice leaves out. */
   private sources(): readonly PeerAddress[] {
-    const holder = this.options.role.logHold.preferredPeer;
+    const pinningPeer = this.options.role.logPin.preferredPeer;
     const others = [...this.neighbours(), ...this.members(false)];
-    if (holder === null) return others;
-    return [holder, ...others.filter(({ serverId }) => serverId !== holder.serverId)];
+    if (pinningPeer === null) return others;
+    return [pinningPeer, ...others.filter(({ serverId }) => serverId !== pinningPeer.serverId)];
   }
 
   /** Some observers that serve transfers and have applied more than this one. */

@@ -169,7 +169,7 @@ export class ObserverRole extends ReplicatedRole implements ServerRole {
 
   async close(): Promise<void> {
     this.peerPoll.stop();
-    this.logHold.end();
+    this.logPin.end();
     await this.listener.close();
     await this.saving;
   }

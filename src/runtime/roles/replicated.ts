@@ -1,5 +1,5 @@
 import { assert } from '../../base/assert.ts';
-import { LogHoldClient } from '../../cluster/catch-up/log-pin-client.ts';
+import { LogPinClient } from '../../cluster/catch-up/log-pin-client.ts';
 import { PeerPoll } from '../../cluster/peer-poll.ts';
 import { StartWait } from '../../cluster/start-wait.ts';
 import { Purpose } from '../../cluster/transport/hello.ts';
@@ -30,7 +30,7 @@ export abstract class ReplicatedRole {
   readonly peerIo: PeerIo;
   readonly listener: PeerListener;
   readonly peerPoll: PeerPoll;
-  readonly logHold: LogHoldClient;
+  readonly logPin: LogPinClient;
   readonly startWait: StartWait;
   abstract readonly lineage: LineageDriver | null;
   protected readonly io: Io;
@@ -50,7 +50,7 @@ export abstract class ReplicatedRole {
     this.listener = new PeerListener(this.peerIo, config.serverId, io.peerSecurity ?? null);
     this.startWait = new StartWait(this.peerIo.timeouts.configured, this.peerIo.nowMs);
     this.peerPoll = new PeerPoll(this, io.clock);
-    this.logHold = new LogHoldClient(this.peerIo, io.clock);
+    this.logPin = new LogPinClient(this.peerIo, io.clock);
   }
 
   get serverId(): number {

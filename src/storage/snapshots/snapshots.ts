@@ -144,7 +144,7 @@ export class Snapshots {
     else this.pins.set(file, count);
   }
 
-  /** Whether the snapshot is being read or held, and so must not be removed. */
+  /** Whether the snapshot is being read or pinned, and so must not be removed. */
   isPinned(info: SnapshotInfo): boolean {
     return this.pins.has(info.file);
   }

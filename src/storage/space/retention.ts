@@ -17,7 +17,7 @@ import type { StorageParts } from '../parts.ts';
 import type { Snapshots } from '../snapshots/snapshots.ts';
 import { UndoHistory } from '../undo/undo-history.ts';
 import { UndoShortfallMonitor } from '../undo/undo-shortfall-monitor.ts';
-import { LogHolds } from './log-pins.ts';
+import { LogPins } from './log-pins.ts';
 import { purge, retainCountOf, SNAPSHOTS_KEPT_MIN } from './purge.ts';
 import type { Reclaimable } from './reclaimer.ts';
 import {
@@ -55,7 +55,7 @@ interface Measurement {
 export class Retention implements Reclaimable {
   readonly undoHistory: UndoHistory;
   readonly shortfall: UndoShortfallMonitor;
-  readonly holds: LogHolds;
+  readonly pins: LogPins;
   removals = 0;
   /** Closes files that a purge has removed. */
   private readonly closeRemoved: () => Promise<void>;
@@ -89,7 +89,7 @@ export class Retention implements Reclaimable {
     this.parts = parts;
     this.snapshots = snapshots;
     this.log = log;
-    this.holds = new LogHolds(snapshots, log);
+    this.pins = new LogPins(snapshots, log);
     this.wanted = retainCountOf(parts.options);
     this.logBytesMin = parts.options.intervalBytesMin ?? LOG_BYTES_MIN;
     this.lowestReported = this.wanted;
@@ -195,7 +195,7 @@ export class Retention implements Reclaimable {
   }
 
   private async purgeNow(): Promise<void> {
-    this.holds.endReleased();
+    this.pins.endReleased();
     // The files at these paths may be another server's by now.
     if (this.files.isDetached) return;
     await this.undoHistory.readTimes();
@@ -210,7 +210,7 @@ export class Retention implements Reclaimable {
       this.lowestReported = kept;
       this.parts.options.logger.warn({ kept, snapRetainCount: this.wanted }, KEEPING_FEWER);
     }
-    this.holds.fitInto(measured.usage, kept);
+    this.pins.fitInto(measured.usage, kept);
     this.undoHistory.retain(kept < most ? kept : this.wanted);
     const room = kept < most ? null : this.roomIn(measured);
     await this.reportingCut(measured, room === null, () => this.remove(room));
