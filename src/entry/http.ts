@@ -1,7 +1,7 @@
 /** The HTTP bundle. A server loads it after its client port has opened. */
 import type { HttpHost, HttpService } from '../admin/http/host.ts';
 import { createService } from '../admin/http/service.ts';
-import { heldPathOf } from '../io/node/files/held-files.ts';
+import { heldPathOf } from '../io/node/files/kept-files.ts';
 
 export { BUILT_AT } from '../base/build.ts';
 

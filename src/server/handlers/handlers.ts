@@ -1,8 +1,8 @@
 import { DecodeError, type Reader } from '../../base/reader.ts';
 import { Err } from '../../protocol/constants.ts';
 import type { Caller } from '../caller.ts';
+import { noteLargeRead } from '../monitoring/large-message-hooks.ts';
 import { LARGE_REPLY_BYTES_MIN } from '../monitoring/large-messages.ts';
-import { noteLargeRead } from '../monitoring/note-large.ts';
 import { sampleRead } from '../monitoring/read-sampling.ts';
 import { setWatches } from './watch-restore.ts';
 

@@ -18,7 +18,7 @@ import {
 } from '../dispatch/out-of-order-ping-responder.ts';
 import type { KeeperFraming } from '../keeper/framing.ts';
 import { LargeFrame } from '../keeper/large-frame.ts';
-import { noteRefusedFrame } from '../monitoring/note-large.ts';
+import { noteRefusedFrame } from '../monitoring/large-message-hooks.ts';
 import type { HeldInput, TenantGate } from '../policy/gate.ts';
 import { SCREENED_BYTES_MIN, WritePrecheck } from '../policy/write-precheck.ts';
 import { exceedsLimits, stallOf, stallOfUnconfirmed, waitsForReads } from './back-pressure.ts';

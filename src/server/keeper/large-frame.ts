@@ -5,7 +5,7 @@ import { MultiScanner } from '../../protocol/multi-scanner.ts';
 import { writeErrorResult, writeMultiEnd } from '../../state/multi.ts';
 import type { Caller } from '../caller.ts';
 import { handleRequest } from '../dispatch/dispatch.ts';
-import { noteRefusedFrame } from '../monitoring/note-large.ts';
+import { noteRefusedFrame } from '../monitoring/large-message-hooks.ts';
 import { summarizeFrame } from '../monitoring/request-summary.ts';
 
 const WRITE_TOO_LONG =
