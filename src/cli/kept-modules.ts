@@ -1,7 +1,7 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { compileFunction } from 'node:vm';
-import { heldPathOf, holdFile } from '../io/node/files/kept-files.ts';
+import { keepFileOpen, keptPathOf } from '../io/node/files/kept-files.ts';
 
 // Lets a server on Linux load its own version's modules after an upgrade or a removal. Loading them
 // all at the start would cost time and memory: 15 ms and 3 MB for koffi alone.
@@ -9,42 +9,42 @@ import { heldPathOf, holdFile } from '../io/node/files/kept-files.ts';
 const NATIVE_PACKAGE = `@koromix/koffi-linux-${process.arch}`;
 const PARAMETERS = ['exports', 'require', 'module', '__filename', '__dirname'];
 
-/** Holds what a server loads late from `dist`, and returns a `require` that prefers those files. */
-export function holdModules(dist: string, plain: NodeJS.Require): (id: string) => unknown {
-  const nativeFolder = holdInstallation(dist, plain);
+/** Keeps open what a server loads late from `dist`, and returns a `require` that prefers those files. */
+export function keepModulesOpen(dist: string, plain: NodeJS.Require): (id: string) => unknown {
+  const nativeFolder = keepInstallationOpen(dist, plain);
   const loaded = new Map<string, unknown>();
 
-  function heldModuleOf(id: string): string | null {
+  function keptModuleOf(id: string): string | null {
     const path = join(dist, id);
-    return heldPathOf(path) === path ? null : heldPathOf(path);
+    return keptPathOf(path) === path ? null : keptPathOf(path);
   }
 
   // Node.js itself would follow the link in /proc to the file's old name.
   function load(id: string): unknown {
     if (id === NATIVE_PACKAGE && nativeFolder)
       return attempt(loadNative, nativeFolder) ?? plain(id);
-    const held = heldModuleOf(id);
-    if (held === null) return plain(id);
+    const kept = keptModuleOf(id);
+    if (kept === null) return plain(id);
     if (!loaded.has(id)) {
       const filename = join(dist, id);
       const module = { exports: {} };
-      const body = compileFunction(readFileSync(held, 'utf8'), PARAMETERS, { filename });
+      const body = compileFunction(readFileSync(kept, 'utf8'), PARAMETERS, { filename });
       body.call(module.exports, module.exports, load, module, filename, dirname(filename));
       loaded.set(id, module.exports);
     }
     return loaded.get(id);
   }
 
-  return Object.assign(load, { resolve: (id: string) => heldModuleOf(id) ?? plain.resolve(id) });
+  return Object.assign(load, { resolve: (id: string) => keptModuleOf(id) ?? plain.resolve(id) });
 }
 
 /** Returns the folder of koffi's native package, which is optional. */
-function holdInstallation(dist: string, plain: NodeJS.Require): string | null {
+function keepInstallationOpen(dist: string, plain: NodeJS.Require): string | null {
   const list = (folder: string): string[] => readdirSync(folder).map((name) => join(folder, name));
   const paths = ['lib', 'console'].flatMap((name) => attempt(list, join(dist, name)) ?? []);
   const nativeFolder = attempt((id) => dirname(plain.resolve(id)), NATIVE_PACKAGE);
   if (nativeFolder) paths.push(nativePathOf(nativeFolder, false), nativePathOf(nativeFolder, true));
-  for (const path of [join(dist, 'http.cjs'), ...paths]) attempt(holdFile, path);
+  for (const path of [join(dist, 'http.cjs'), ...paths]) attempt(keepFileOpen, path);
   return nativeFolder;
 }
 
@@ -55,7 +55,7 @@ function nativePathOf(folder: string, isMusl: boolean): string {
 function loadNative(folder: string): unknown {
   const isMusl = readFileSync('/proc/self/maps', 'latin1').includes('/ld-musl-');
   const module = { exports: {} };
-  process.dlopen(module, heldPathOf(nativePathOf(folder, isMusl)));
+  process.dlopen(module, keptPathOf(nativePathOf(folder, isMusl)));
   return module.exports;
 }
 

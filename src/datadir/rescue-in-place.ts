@@ -4,7 +4,7 @@ import { readMarker, writeMarker } from '../storage/directory/marker.ts';
 import { listIfThere, pathsOf } from '../storage/files.ts';
 import type { Directories, OfflineIo } from './offline.ts';
 import { loadSuccessor } from './rescue.ts';
-import { holdsData, refuseZooKeeperTarget, type SeedContent, seedDirectory } from './seed.ts';
+import { containsData, refuseZooKeeperTarget, type SeedContent, seedDirectory } from './seed.ts';
 import { finishSettingAside, listSetAside, nextSetAsideNumber, setAside } from './set-aside.ts';
 import { unusable } from './unusable.ts';
 
@@ -53,7 +53,7 @@ export async function finishRescueInPlace(
   await finishSettingAside(disk, directories);
   const source = (await listSetAside(disk, directories)).find((one) => one.number === number);
   if (source !== undefined) {
-    if (!(await holdsData(io, directories)))
+    if (!(await containsData(io, directories)))
       await seedDirectory(
         io,
         directories,

@@ -75,7 +75,7 @@ export async function seedDirectory<T extends SeedContent>(
 }
 
 async function refuseData(io: OfflineIo, target: Directories): Promise<void> {
-  if (!(await holdsData(io, target))) return;
+  if (!(await containsData(io, target))) return;
   const advice = `Specify a directory that is empty or does not exist, or stop its server and move ${pathsOf(target.dataDir).own} out of it`;
   throw unusable(target.dataDir, 'target directory already contains data', advice);
 }
@@ -246,7 +246,7 @@ async function removeSeedFiles(disk: Disk, dataDir: string): Promise<void> {
 }
 
 /** False for an empty directory, and for what an interrupted `seedDirectory` has left. */
-export async function holdsData(io: OfflineIo, target: Directories): Promise<boolean> {
+export async function containsData(io: OfflineIo, target: Directories): Promise<boolean> {
   const files = await findQuollData(io, pathsOf(target.dataDir, target.dataLogDir));
   if (files.some(({ kind, placement }) => kind === 'log' || placement !== 'in-place')) return true;
   if (files.length === 0 || (await unfinishedCommand(io.disk, target.dataDir)) !== null)

@@ -13,7 +13,7 @@ import { readFence, writeFence } from '../storage/directory/zookeeper-fence.ts';
 import { isFormatted } from '../storage/superblock/superblock.ts';
 import type { Directories } from './offline.ts';
 import { restore } from './restore.ts';
-import { holdsData, seedDirectory } from './seed.ts';
+import { containsData, seedDirectory } from './seed.ts';
 import { finishSettingAside, listSetAside, setAside } from './set-aside.ts';
 import { readerOf, sample } from './zookeeper/reader.test-helper.ts';
 
@@ -55,7 +55,7 @@ describe.each([TOGETHER, APART])('setting aside %j', (directories) => {
     });
     expect(await zxidIn(disk, kept.dataDir)).toBe(zxid);
     expect(await readMarker(disk, kept.dataDir, 'myid')).toBe('2\n');
-    expect(await holdsData({ ...IO, disk }, directories)).toBe(false);
+    expect(await containsData({ ...IO, disk }, directories)).toBe(false);
     expect(await readFence(disk, '/data')).toBe('complete');
     const fresh = new Uint8Array(16).fill(9);
     expect(await loadOrCreateIdentity(disk, IO.checksums, '/data', fresh)).toEqual(fresh);
@@ -92,7 +92,7 @@ describe.each([TOGETHER, APART])('setting aside %j', (directories) => {
         if (hasIdentity) expect(await isFormatted(rebooted, '/data/quoll')).toBe(true);
         if ((await finishSettingAside(rebooted, directories)) !== null) finished++;
         const kept = await listSetAside(rebooted, directories);
-        expect(await holdsData({ ...IO, disk: rebooted }, directories)).toBe(kept.length === 0);
+        expect(await containsData({ ...IO, disk: rebooted }, directories)).toBe(kept.length === 0);
         const from = kept[0] === undefined ? directories : { dataDir: kept[0].dataDir };
         expect((await restore({ ...IO, disk: rebooted, from, into: null })).zxid).toBe(zxid);
         expect(kept.map(({ reason }) => reason)).toEqual(kept.map(() => CAUSE.reason));
@@ -130,7 +130,7 @@ it('refuses the directory of a running server', async () => {
   await fill(disk, TOGETHER);
   await disk.lock('/data/quoll');
   await expect(setAside({ ...IO, disk }, TOGETHER, CAUSE)).rejects.toThrow('ELOCKED');
-  expect(await holdsData({ ...IO, disk }, TOGETHER)).toBe(true);
+  expect(await containsData({ ...IO, disk }, TOGETHER)).toBe(true);
 });
 
 it('leaves what root sets aside to the owner of the data directory', async (context) => {

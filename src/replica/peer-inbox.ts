@@ -58,7 +58,7 @@ export class PeerInbox {
     if (message.type === 'accepted') leader.noteAcknowledgement(from);
     if (message.type === 'prepare') received.forget();
     if (message.type === 'accept' && buffer !== undefined && paxos.status.lastSlot > lastSlot) {
-      received.hold(message.entries, buffer);
+      received.retain(message.entries, buffer);
     }
     turn.wake();
   }

@@ -166,7 +166,7 @@ export class RoleRunner {
     });
     this.instance = instance;
     const genesis = await genesisOf(storage);
-    this.state.hold(recovered.state);
+    this.state.set(recovered.state);
     const { clusterId } = storage.identity;
     io.peerSecurity?.setMembership(this.state.membership);
     role.serveBootstrap(clusterId, genesis, this.state.membership);

@@ -589,7 +589,7 @@ export class Storage {
     }
     this.changing = true;
     try {
-      const staysLog = await this.log.holds(announced);
+      const staysLog = await this.log.contains(announced);
       // The reset ends the history, and may need its space first.
       if (!staysLog) await this.retention?.dropUndoHistory();
       if (!staysLog) await this.superblock.update({ installSlot: slot, isLogAbsent: false });

@@ -14,7 +14,7 @@ import { dirname } from 'node:path';
 import { shellWord } from '../../base/shell-word.ts';
 import { containerMounts } from '../../io/node/files/mounts.ts';
 import { replaceFile } from '../../io/node/files/replace-file.ts';
-import { holdsData, misplacedLinkError } from '../../runtime/startup/volumes.ts';
+import { containsData, misplacedLinkError } from '../../runtime/startup/volumes.ts';
 import { changeOwner, changeOwnerOfFile } from './change-owners.ts';
 import { Refusal } from './container.ts';
 import { planOwners, volumesAmong } from './owners-plan.ts';
@@ -60,7 +60,7 @@ async function findMisplacedLink({ files, served }: StartPlan): Promise<string |
   const error = await misplacedLinkError(mounts, served);
   if (error === null) return null;
   const own = [served.dataDir, served.dataLogDir].map(mounts.realPathOf);
-  const hasData = await Promise.all(own.map((directory) => holdsData(mounts, directory)));
+  const hasData = await Promise.all(own.map((directory) => containsData(mounts, directory)));
   return hasData.includes(true) ? null : error.message;
 }
 

@@ -5,7 +5,7 @@ const WARN_EVERY_MS = 60_000;
 /** Keeps the feature level from rising above what a member's dynamic observers support. */
 export class FeatureLevelLimit {
   private readonly io: PeerIo;
-  /** For each level, when the hold on it ends. */
+  /** For each level, when the limit to it ends. */
   private readonly untilMs = new Map<number, number>();
   private warnedMs = Number.NEGATIVE_INFINITY;
 
@@ -13,22 +13,23 @@ export class FeatureLevelLimit {
     this.io = io;
   }
 
-  /** Infinity if nothing holds the level. */
+  /** Infinity if nothing limits the level. */
   get value(): number {
     const nowMs = this.io.nowMs();
-    const held = [...this.untilMs].filter(([, untilMs]) => untilMs > nowMs);
-    return Math.min(...held.map(([level]) => level));
+    const limited = [...this.untilMs].filter(([, untilMs]) => untilMs > nowMs);
+    return Math.min(...limited.map(([level]) => level));
   }
 
-  hold(level: number): void {
+  limitTo(level: number): void {
     const nowMs = this.io.nowMs();
-    for (const [held, untilMs] of this.untilMs) if (untilMs <= nowMs) this.untilMs.delete(held);
+    for (const [limited, untilMs] of this.untilMs)
+      if (untilMs <= nowMs) this.untilMs.delete(limited);
     this.untilMs.set(level, nowMs + this.io.timeouts.configured.observerReconnectMs);
   }
 
   /** Call it repeatedly while an observer that supports only this feature level is connected. */
-  holdFor(level: number, from: string): void {
-    this.hold(level);
+  limitForObserver(level: number, from: string): void {
+    this.limitTo(level);
     const { logger, nowMs } = this.io;
     if (nowMs() - this.warnedMs < WARN_EVERY_MS) return;
     this.warnedMs = nowMs();

@@ -66,7 +66,7 @@ export class ObserverMaster {
   start(replica: Replica): void {
     const { listener, clock, applied } = this.options;
     // After a restart, this server's observers may not have reconnected anywhere yet.
-    if (applied.slot > 0) this.levelLimit.hold(replica.state.level);
+    if (applied.slot > 0) this.levelLimit.limitTo(replica.state.level);
     listener.serve(Purpose.observing, (hello, frames) => this.accept(replica, hello, frames));
     this.stopChecks = startTask(clock, 'observerKeepalives', (stalledMs) =>
       this.check(replica, stalledMs > 0),
@@ -108,7 +108,7 @@ export class ObserverMaster {
       onClosed: () => this.links.delete(origin),
     });
     this.links.set(origin, link);
-    this.holdLevel(replica, link);
+    this.limitLevel(replica, link);
     frames.begin(FrameType.welcome).raw(identity);
     frames.end();
     acceptPackedReports(io, hello, frames);
@@ -141,14 +141,14 @@ export class ObserverMaster {
     // After a local stall, keepalives and a completed disk write may still be waiting.
     if (!wasStalled) this.unavailableReason = this.refusalReason(replica);
     for (const link of [...this.links.values()]) {
-      this.holdLevel(replica, link);
+      this.limitLevel(replica, link);
       if (this.unavailableReason !== null) link.close();
       else link.check(nowMs, wasStalled);
     }
   }
 
-  private holdLevel({ state }: Replica, { level, address }: ObserverLink): void {
-    if (level < state.levelSupported) this.levelLimit.holdFor(level, address);
+  private limitLevel({ state }: Replica, { level, address }: ObserverLink): void {
+    if (level < state.levelSupported) this.levelLimit.limitForObserver(level, address);
   }
 
   private refusalReason({ heldUpMs, paxos, isLagging, areWritesBlocked }: Replica): string | null {

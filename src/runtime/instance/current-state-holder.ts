@@ -15,7 +15,7 @@ export class CurrentStateHolder {
   readonly membership = (): Membership | null =>
     this.state === null ? this.lastMembership : this.state.membership;
 
-  hold(state: State): void {
+  set(state: State): void {
     this.state = state;
   }
 

@@ -50,7 +50,7 @@ export async function warnOfTemporaryVolumes(
     .map(({ point }) => point)
     .filter((point) => !OTHER_MOUNT.test(`${point}/`));
   const isForData = await Promise.all(
-    others.map((point) => DATA_MOUNT.test(point) || holdsData(mounts, point)),
+    others.map((point) => DATA_MOUNT.test(point) || containsData(mounts, point)),
   );
   const unusedMounts = others.filter((_, i) => isForData[i]);
   const fields = {
@@ -117,7 +117,7 @@ async function findLinkToData(
   });
   // The inventory has judged the server's own directories, where an unused log file is no data.
   const others = candidates.filter(({ data }) => !own.includes(data));
-  const hasData = await Promise.all(others.map(({ data }) => holdsData(mounts, data)));
+  const hasData = await Promise.all(others.map(({ data }) => containsData(mounts, data)));
   const found = others[hasData.indexOf(true)];
   if (found === undefined) return null;
   return new MisplacedLinkError(
@@ -127,7 +127,7 @@ async function findLinkToData(
 }
 
 /** Whether a server of Quoll or ZooKeeper has used this as its `dataDir` or `dataLogDir`. */
-export async function holdsData(mounts: ContainerMounts, directory: string): Promise<boolean> {
+export async function containsData(mounts: ContainerMounts, directory: string): Promise<boolean> {
   const { own, log } = pathsOf(directory);
   const isDataIn = new Map([
     [own, isSuperblockName],

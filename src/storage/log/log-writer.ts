@@ -419,7 +419,7 @@ export class LogWriter {
   }
 
   /** Whether the log has the anchor's entry, with the same hash. */
-  async holds(anchor: Anchor): Promise<boolean> {
+  async contains(anchor: Anchor): Promise<boolean> {
     if (anchor.slot > this.last.slot) return false;
     const entries = await this.read(anchor.slot, 1);
     const hash = entries?.[0]?.hash;

@@ -236,7 +236,7 @@ export class SegmentPreallocator {
   private async makeNext(): Promise<void> {
     const { reserve, bytesAppended } = this.options;
     if (this.stopResting === null || bytesAppended() >= reserve.bytes * REST_SHARE_OF_RESERVE) {
-      await reserve.hold();
+      await reserve.ensureExists();
       this.owesReserve = false;
     }
     if (this.ready.length >= READY_COUNT) return;
@@ -307,7 +307,7 @@ export class SegmentPreallocator {
   retry(): void {
     if (this.hasDiskSpace || this.work !== null || this.closed) return;
     if (this.ready.length < READY_COUNT) this.prepare();
-    else this.run(() => this.options.reserve.hold());
+    else this.run(() => this.options.reserve.ensureExists());
   }
 
   /**

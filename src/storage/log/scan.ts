@@ -119,7 +119,7 @@ export class SegmentScan {
     for (;;) {
       const at = headerOffset(this.offset);
       const bytes = this.measure(at);
-      if (bytes === 0 || !this.holds(at, bytes)) return bytes;
+      if (bytes === 0 || !this.contains(at, bytes)) return bytes;
       const entry = this.entryAt(at, at - this.blockAt);
       if (entry === null) return 0;
       entries.push(entry);
@@ -136,13 +136,13 @@ export class SegmentScan {
   private measure(at: number): number {
     const { checksums, to } = this.options;
     if (at + RECORD_HEADER_BYTES > to) return 0;
-    if (!this.holds(at, RECORD_HEADER_BYTES)) return RECORD_HEADER_BYTES;
+    if (!this.contains(at, RECORD_HEADER_BYTES)) return RECORD_HEADER_BYTES;
     if (!this.header.decode(checksums, this.view, this.block, at - this.blockAt)) return 0;
     const bytes = RECORD_HEADER_BYTES + this.header.bodyLength;
     return at + bytes > to ? 0 : bytes;
   }
 
-  private holds(at: number, bytes: number): boolean {
+  private contains(at: number, bytes: number): boolean {
     return at + bytes <= this.blockAt + this.filled;
   }
 
@@ -207,7 +207,7 @@ export class SegmentScan {
     for (let at = this.blockAt; ; ) {
       const bytes = this.measure(at);
       if (bytes === 0) return null;
-      if (!this.holds(at, bytes)) return this.read(at, bytes);
+      if (!this.contains(at, bytes)) return this.read(at, bytes);
       at = headerOffset(at + bytes);
     }
   }

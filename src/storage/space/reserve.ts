@@ -39,7 +39,7 @@ export class DiskSpaceReserve {
   }
 
   /** Creates the reserve if it is missing. Throws ENOSPC if the disk is too full. */
-  hold(): Promise<void> {
+  ensureExists(): Promise<void> {
     return this.inTurn(async () => {
       if (this.bytes === 0) return;
       for (const directory of this.directories) {

@@ -180,7 +180,7 @@ describe('a full disk', () => {
     const disk = new SimDisk();
     await disk.makeDirectory('/s');
     const reserve = new DiskSpaceReserve(disk, ['/s'], 16_384, null);
-    await reserve.hold();
+    await reserve.ensureExists();
     disk.capacityBytes = disk.usedBytes() + 1000;
     const files = await Promise.all(['/s/a', '/s/b'].map((path) => disk.open(path, 'create')));
     await Promise.all(files.map((file) => reserve.write(file, [body(4000)], 0)));

@@ -5,20 +5,20 @@ import { fileURLToPath } from 'node:url';
 // a removal deletes them, but an open descriptor keeps the old contents, and takes no memory.
 
 /** A global, because the launcher, the program and the HTTP bundle each contain this module. */
-const HELD = Symbol.for('quoll.heldFiles');
-const shared = globalThis as { [HELD]?: Map<string, string> };
+const KEPT = Symbol.for('quoll.heldFiles');
+const shared = globalThis as { [KEPT]?: Map<string, string> };
 
 /** Keeps a file open until the process exits. It has no effect without Linux's /proc. */
-export function holdFile(path: string): void {
+export function keepFileOpen(path: string): void {
   const fd = openSync(path, 'r');
   const alias = `/proc/self/fd/${fd}`;
-  shared[HELD] ??= new Map();
-  if (existsSync(alias)) shared[HELD].set(path, alias);
+  shared[KEPT] ??= new Map();
+  if (existsSync(alias)) shared[KEPT].set(path, alias);
   else closeSync(fd);
 }
 
-/** The path that opens `file` as it was when it was held, or its own path if it is not held. */
-export function heldPathOf(file: string | URL): string {
+/** The path that opens `file` as it was when it was kept, or its own path if it is not kept. */
+export function keptPathOf(file: string | URL): string {
   const path = typeof file === 'string' ? file : fileURLToPath(file);
-  return shared[HELD]?.get(path) ?? path;
+  return shared[KEPT]?.get(path) ?? path;
 }
