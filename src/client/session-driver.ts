@@ -246,11 +246,11 @@ export class SessionDriver {
     if (!this.isFlushPlanned) this.turnMs = this.clock.monotonicMs();
     const timeoutMs = options?.timeoutMs ?? this.timeoutMs;
     if (timeoutMs !== Number.POSITIVE_INFINITY) call.deadlineMs = this.turnMs + timeoutMs;
-    if (options?.signal !== undefined) this.heed(options.signal, call);
+    if (options?.signal !== undefined) this.rejectOnAbort(options.signal, call);
     return promise;
   }
 
-  private heed(signal: AbortSignal, call: Call): void {
+  private rejectOnAbort(signal: AbortSignal, call: Call): void {
     if (signal.aborted) {
       this.end(call, signal.reason);
       return;
@@ -279,10 +279,10 @@ export class SessionDriver {
       const delivery = deliveries[i];
       if (delivery === undefined) break;
       if (delivery.kind === 'call') this.settle(delivery);
-      else if (delivery.kind === 'state') this.tellState(delivery);
+      else if (delivery.kind === 'state') this.reportState(delivery);
       else if (delivery.kind === 'event') {
-        for (const target of delivery.targets) tell(target, delivery.event);
-      } else for (const target of delivery.targets) tell(target, null);
+        for (const target of delivery.targets) notifyWatcher(target, delivery.event);
+      } else for (const target of delivery.targets) notifyWatcher(target, null);
     }
     deliveries.length = 0;
     this.isDelivering = false;
@@ -327,7 +327,7 @@ export class SessionDriver {
     this.diagnostics?.call({ operation, path, durationMs, code: call.err });
   }
 
-  private tellState({ state, sessionId, code }: StateDelivery): void {
+  private reportState({ state, sessionId, code }: StateDelivery): void {
     const { session } = this;
     if (session.hangsUp) this.recordDrop();
     if (state === 'connected') this.lastFailure = null;
@@ -465,7 +465,7 @@ function reusable(writer: Writer): Writer {
 }
 
 /** An error from a user's callback is rethrown as an uncaught exception. */
-function tell(target: WatchTarget, event: WatchEvent | null): void {
+function notifyWatcher(target: WatchTarget, event: WatchEvent | null): void {
   try {
     if (event === null) target.onEnd();
     else target.onEvent(event);

@@ -13,13 +13,13 @@ const { config } = thread.data as Assignment;
 const stopped = new AbortController();
 let running: RunningServer | null = null;
 
-function tell(message: FromServer): void {
+function sendToParent(message: FromServer): void {
   thread.send(message);
 }
 
 function say(level: LogLine['level']): (fields: LogFields, message: string) => void {
   return (fields, message) =>
-    tell({ kind: 'log', line: { level, message, fields: plainFields(fields) } });
+    sendToParent({ kind: 'log', line: { level, message, fields: plainFields(fields) } });
 }
 
 const logger: Logger = {
@@ -35,7 +35,7 @@ function endingOf(error: unknown): Ending {
   return { name, message: adviceOn(error)?.message ?? message, stack };
 }
 
-function heed(order: ToServer): void {
+function handleOrder(order: ToServer): void {
   if (order === 'close') stopped.abort(new Error('the server was closed during startup'));
   // Before the server has started, it will read all files anyway.
   const done = order === 'close' ? running?.close() : running?.reload();
@@ -45,19 +45,19 @@ function heed(order: ToServer): void {
 function begun(server: RunningServer): void {
   running = server;
   const { address, port, securePort = null, httpUrl = null } = server;
-  tell({ kind: 'listening', address, port, securePort, httpUrl });
-  if (stopped.signal.aborted) heed('close');
+  sendToParent({ kind: 'listening', address, port, securePort, httpUrl });
+  if (stopped.signal.aborted) handleOrder('close');
   void server.serving().then((isServing) => {
-    if (isServing) tell({ kind: 'serving' });
+    if (isServing) sendToParent({ kind: 'serving' });
   });
   void server.done.then((error) => end(error));
 }
 
 function end(error: unknown): void {
-  tell({ kind: 'ended', error: error === null ? null : endingOf(error) });
+  sendToParent({ kind: 'ended', error: error === null ? null : endingOf(error) });
   thread.close();
 }
 
 useFileThreads();
-thread.listen((message) => heed(message as ToServer));
+thread.listen((message) => handleOrder(message as ToServer));
 startServer(config, { logger, stopped: stopped.signal }).then(begun, end);

@@ -111,8 +111,8 @@ export class EmbeddedServer {
   private readonly ready: Promise<void>;
   private readonly thread: Thread;
   private end: (error: ServerError | null) => void = () => {};
-  private tellListening: () => void = () => {};
-  private tellReady: () => void = () => {};
+  private resolveListening: () => void = () => {};
+  private resolveReady: () => void = () => {};
 
   /** @internal */
   constructor(assignment: object, log: (line: LogLine) => void) {
@@ -122,10 +122,10 @@ export class EmbeddedServer {
     const failed = this.done.then((error) => Promise.reject(error ?? closed()));
     failed.catch(() => {});
     const listening = new Promise<void>((resolve) => {
-      this.tellListening = resolve;
+      this.resolveListening = resolve;
     });
     const ready = new Promise<void>((resolve) => {
-      this.tellReady = resolve;
+      this.resolveReady = resolve;
     });
     this.listening = Promise.race([listening, failed]);
     this.ready = Promise.race([ready, failed]);
@@ -177,14 +177,14 @@ export class EmbeddedServer {
 
   private hear(message: FromServer, log: (line: LogLine) => void): void {
     if (message.kind === 'log') log(message.line);
-    else if (message.kind === 'serving') this.tellReady();
+    else if (message.kind === 'serving') this.resolveReady();
     else if (message.kind === 'ended') this.ended(message.error);
     else {
       this.address = message.address;
       this.port = message.port;
       this.securePort = message.securePort;
       this.httpUrl = message.httpUrl;
-      this.tellListening();
+      this.resolveListening();
     }
   }
 }

@@ -79,7 +79,7 @@ export class AntiEntropy {
    * together would then form separate groups, which only a periodic exchange could join.
    */
   private retrySeeds(): void {
-    for (const address of this.vacant(this.seeds)) this.tellAll(null, address, true);
+    for (const address of this.vacant(this.seeds)) this.sendView(null, address, true);
     this.retryAfter(2 * this.retryTicks);
   }
 
@@ -106,11 +106,11 @@ export class AntiEntropy {
     this.nextAt = core.now + (isHasty ? tuning.joinTicks : tuning.exchangeTicks * (1 + doublings));
     const gone = isAlone || core.random() < REVIVAL_CHANCE ? this.pickGone() : null;
     if (gone !== null) {
-      this.tellAll(gone.id, gone.address, true);
+      this.sendView(gone.id, gone.address, true);
       return;
     }
     const [partner] = core.pick(1, ({ status }) => status === 'alive');
-    if (partner !== undefined) this.tellAll(partner.id, partner.meta.address, true);
+    if (partner !== undefined) this.sendView(partner.id, partner.meta.address, true);
   }
 
   /** Picks a dead member, or a seed without a live member, in case a partition has healed. */
@@ -143,11 +143,11 @@ export class AntiEntropy {
       return;
     }
     this.repliesLeft -= 1;
-    this.tellAll(from, own.address, false);
+    this.sendView(from, own.address, false);
   }
 
   /** Sends the whole view in chunks. The last has this member's own fact and the reply flag. */
-  private tellAll(to: MemberId | null, address: string, wantsReply: boolean): void {
+  private sendView(to: MemberId | null, address: string, wantsReply: boolean): void {
     const { core } = this;
     let facts: Fact[] = [];
     let bytes = 0;

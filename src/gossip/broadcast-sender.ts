@@ -93,7 +93,7 @@ export class BroadcastSender {
     const { core, tail } = this;
     const neighbour = this.neighbours.find(from);
     if (slot < tail.first || (neighbour === undefined && slot > tail.last)) {
-      this.tell(from, neighbour);
+      this.sendHave(from, neighbour);
       return;
     }
     if (neighbour === undefined) {
@@ -137,10 +137,10 @@ export class BroadcastSender {
     if (neighbour.announcedLast < this.tail.last) neighbour.newsAt = this.core.now;
     neighbour.announcedAt = this.core.now;
     neighbour.announcedLast = this.tail.last;
-    this.tell(neighbour.id, neighbour);
+    this.sendHave(neighbour.id, neighbour);
   }
 
-  private tell(to: MemberId, neighbour: Neighbour | undefined): void {
+  private sendHave(to: MemberId, neighbour: Neighbour | undefined): void {
     const { core, tail } = this;
     const member = core.memberTable.find(to);
     if (member === undefined) return;

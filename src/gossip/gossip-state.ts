@@ -179,7 +179,7 @@ export class GossipState {
   }
 
   /** Sends rumours, if there are any for this member. */
-  tell(to: MemberId, address: string): void {
+  sendRumours(to: MemberId, address: string): void {
     this.carry(to, address, { type: 'rumours', facts: [] }, this.isBlocked);
     const { sends } = this.output;
     const last = sends[sends.length - 1]?.message;

@@ -287,7 +287,7 @@ export class Gossip {
     const fanout = core.rumours.size > 0 ? core.tuning.rumourFanout : 1;
     if (core.rumours.size + core.passing.size === 0) return;
     for (const { id, meta } of core.pick(fanout, ({ status }) => status === 'alive')) {
-      core.tell(id, meta.address);
+      core.sendRumours(id, meta.address);
     }
   }
 }

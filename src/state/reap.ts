@@ -62,16 +62,16 @@ export function forEachReapable(
 ): void {
   const { tree, lists } = c;
   const path = new Writer(256);
-  const tell = (row: Row): boolean => {
+  const offer = (row: Row): boolean => {
     path.clear();
     tree.writePath(row, path);
     return isKept(c, path.bytes, 0, path.at) || visit(row, path.bytes, 0, path.at);
   };
   for (let row = tree.listFirst(lists.containers); row !== 0; row = tree.listNext(row)) {
-    if (isIdleContainer(tree, row, nowMs, maxNeverUsedMs) && !tell(row)) return;
+    if (isIdleContainer(tree, row, nowMs, maxNeverUsedMs) && !offer(row)) return;
   }
   for (let row = tree.listFirst(lists.ttls); row !== 0; row = tree.listNext(row)) {
-    if (isOutlived(tree, row, nowMs) && !tell(row)) return;
+    if (isOutlived(tree, row, nowMs) && !offer(row)) return;
   }
 }
 

@@ -119,7 +119,7 @@ async function openLocked(
   const store = await SuperblockStore.open(place, superblock);
   try {
     if (copies.newest !== null) {
-      await makeSure(disk, paths, store);
+      await syncDirectoriesAndSuperblock(disk, paths, store);
       const place = { disk, checksums, clusterId: superblock.clusterId };
       // An earlier start may have kept history, even if this one keeps none.
       const dropUndoHistory = async (directory: string): Promise<boolean> =>
@@ -155,7 +155,11 @@ function keepsUndoHistory(options: StorageOptions, volumes: readonly DiskSpace[]
  * which case this one has read them from the page cache only. The log does the same when it is
  * opened.
  */
-async function makeSure(disk: Disk, paths: StoragePaths, store: SuperblockStore): Promise<void> {
+async function syncDirectoriesAndSuperblock(
+  disk: Disk,
+  paths: StoragePaths,
+  store: SuperblockStore,
+): Promise<void> {
   const directories = [paths.own, paths.log, paths.snapshots];
   await Promise.all([
     store.renew(),
@@ -275,14 +279,14 @@ export class Storage {
 
   /** Must be durable before this member votes for an entry that the absent log lacks. */
   abandonAbsentLog(done: (error: Error | null) => void): void {
-    tell(this.superblock.update({ isLogAbsent: false }), done);
+    callBackWith(this.superblock.update({ isLogAbsent: false }), done);
   }
 
   /** Saves the state of the consensus protocol: durable once `done` runs. One at a time. */
   saveState(state: Uint8Array, done: (error: Error | null) => void): void {
     assert(!this.saving, 'a superblock write is already in progress');
     this.saving = true;
-    tell(this.superblock.update({ state: state.slice() }), (error) => {
+    callBackWith(this.superblock.update({ state: state.slice() }), (error) => {
       this.saving = false;
       done(error);
     });
@@ -306,7 +310,7 @@ export class Storage {
     });
     this.changing = true;
     const copy = { ...adoption, state: adoption.state.slice() };
-    tell(runAdoption(this.parts, this.logPlace(), this.log, copy), (error) => {
+    callBackWith(runAdoption(this.parts, this.logPlace(), this.log, copy), (error) => {
       this.changing = false;
       done(error);
     });
@@ -659,7 +663,7 @@ export class Storage {
 }
 
 /** Passes a promise's result to a callback. */
-function tell(work: Promise<void>, done: (error: Error | null) => void): void {
+function callBackWith(work: Promise<void>, done: (error: Error | null) => void): void {
   work.then(
     () => done(null),
     (error: unknown) => done(error as Error),

@@ -135,9 +135,9 @@ export class DeletedFileMonitor {
       if (found === null || (this.isStopped && !isLast)) return;
       if (found.isDetached) {
         // Not at the first check, when an `rm -r` may still be running.
-        if (!this.note(found) || isLast) await lastSnapshot.save(isLast);
+        if (!this.recordLosses(found) || isLast) await lastSnapshot.save(isLast);
       } else if (this.isIntact(found)) await this.end();
-      else if (!this.note(found) || isLast) await this.repair(found);
+      else if (!this.recordLosses(found) || isLast) await this.repair(found);
       this.hasFailed = false;
     } catch (error) {
       const isTaken = this.isDetached && isDiskError(error, 'ELOCKED');
@@ -187,7 +187,7 @@ export class DeletedFileMonitor {
   }
 
   /** True if the losses are new. */
-  private note(found: MissingFiles): boolean {
+  private recordLosses(found: MissingFiles): boolean {
     const before = this.missing;
     const isNew = before === null || before.isDetached !== found.isDetached;
     // An inspection reports a missing snapshot only once.

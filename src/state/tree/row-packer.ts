@@ -53,7 +53,7 @@ export class RowPacker {
   private packNext(): number {
     const { rows } = this.parts;
     // The old row of a moved parent must not be reused or cut off while a child names it.
-    if (rows.movedFrom !== 0) return tellChild(rows);
+    if (rows.movedFrom !== 0) return reparentNextChild(rows);
     const top = rows.end - 1;
     if (top < rows.linkedEnd) {
       rows.linkedEnd = ALL_ROWS;
@@ -115,7 +115,7 @@ function moveRow({ rows, index, lists }: TreeParts, from: Row): Row {
 }
 
 /** One child at a time, because a parent may have millions. */
-function tellChild(rows: ZnodeRows): number {
+function reparentNextChild(rows: ZnodeRows): number {
   const child = rows.staleChild;
   if (child === 0) {
     // The search for free rows may have passed over the old row.

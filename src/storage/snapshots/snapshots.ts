@@ -154,10 +154,10 @@ export class Snapshots {
     const { disk, directory } = this.options;
     await disk.rename(temporary, `${directory}/${snapshotName(header.slot)}`);
     await disk.syncDirectory(directory);
-    return this.note(header.slot);
+    return this.register(header.slot);
   }
 
-  private async note(slot: number): Promise<SnapshotInfo> {
+  private async register(slot: number): Promise<SnapshotInfo> {
     const { disk, checksums, directory, clusterId } = this.options;
     const path = `${directory}/${snapshotName(slot)}`;
     const { footer: _, ...info } = await withFile(disk, path, (file) =>
@@ -205,7 +205,7 @@ export class Snapshots {
     beforeNaming: () => Promise<void> = async () => {},
   ): Promise<SnapshotInfo> {
     await this.writeUnlisted(snapshotName(header.slot), header, source, beforeNaming);
-    return this.note(header.slot);
+    return this.register(header.slot);
   }
 
   /** As `write`, for a file that is neither sent to peers nor purged. */
