@@ -9,7 +9,7 @@ import { keepFileOpen, keptPathOf } from '../io/node/files/kept-files.ts';
 const NATIVE_PACKAGE = `@koromix/koffi-linux-${process.arch}`;
 const PARAMETERS = ['exports', 'require', 'module', '__filename', '__dirname'];
 
-/** Keeps open what a server loads late from `dist`, and returns a `require` that prefers those files. */
+/** Keeps open what a server loads late from `dist`, and returns a `require` that prefers it. */
 export function keepModulesOpen(dist: string, plain: NodeJS.Require): (id: string) => unknown {
   const nativeFolder = keepInstallationOpen(dist, plain);
   const loaded = new Map<string, unknown>();

@@ -240,7 +240,7 @@ describe('a pre-vote is refused', () => {
 
   it.each([
     ['for the promised ballot', { promised: RIVAL.ballot }, {}],
-    ['by a held replica', { isBarred: true }, {}],
+    ['by a barred replica', { isBarred: true }, {}],
     ['to a replaced configuration', { configurationId: 2 }, { configurationId: 1 }],
   ])('%s', (_, setup, fields) => {
     expect(grants(new Solo(setup), 3, { ...RIVAL, ...fields })).toBe(false);

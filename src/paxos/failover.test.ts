@@ -50,9 +50,9 @@ describe('when the leader disconnects', () => {
     expect(trio.leaders).toEqual([first]);
   });
 
-  it.each(['held', 'last in turn'])('a follower that is %s does not ask first', (state) => {
+  it.each(['barred', 'last in turn'])('a follower that is %s does not ask first', (state) => {
     const { trio, leader, first, second, disconnect } = start();
-    if (state === 'held') trio.core(first).setBarredFromElections(true);
+    if (state === 'barred') trio.core(first).setBarredFromElections(true);
     else trio.core(first).campaignLast();
     trio.down.add(leader);
     disconnect(first, second);

@@ -29,7 +29,7 @@ export class Paxos {
   private readonly undecidedEntryCheck: UndecidedEntryCheck;
   private readonly shared: SharedFields;
   private readonly learners = new Set<number>();
-  /** The latest heartbeat while it ignoresLeaders. Answering it afterwards saves a heartbeat interval. */
+  /** The last heartbeat while it ignores leaders. Answering it later saves one interval. */
   private unanswered: { readonly from: number; readonly message: Message } | null = null;
   /** Orders the voters as successors: the highest is preferred, and the default is 0. */
   readonly ranks: Map<number, number> = new Map();

@@ -38,9 +38,9 @@ const plan = (state: State, facts: Partial<Facts>) =>
 test.each<[string, State, Partial<Facts>, number, boolean, State]>([
   ['the reporter of the lag', {}, {}, 1, true, { asked: 1, first: 1 }],
   ['the first peer if the reporter is unknown', {}, { from: 9 }, 0, true, { asked: 1 }],
-  ['the pinningPeer before the reporter', {}, { pinningPeer: 2 }, 0, true, { asked: 1 }],
+  ['the pinning peer before the reporter', {}, { pinningPeer: 2 }, 0, true, { asked: 1 }],
   [
-    'the reporter if the pinningPeer is unknown',
+    'the reporter if the pinning peer is unknown',
     {},
     { pinningPeer: 9 },
     1,

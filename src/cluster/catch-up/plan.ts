@@ -81,7 +81,7 @@ export interface Outcome {
   readonly isComplete: boolean;
 }
 
-/** Asks the peer that pins the log, or the reporter of the lag first, then each other peer in turn. */
+/** Asks the pinning peer or the reporter of the lag first, then each other peer in turn. */
 export function planAttempt(before: CatchUp, facts: Facts): Plan {
   const { peers } = facts;
   // A quorum that needs this server lacks a peer, which may take seconds not to answer.

@@ -53,7 +53,7 @@ export const CONTROLS: Readonly<Record<ControlName, Control>> = {
     cluster.trace(`hold ${member.id}`);
     member.step((paxos) => paxos.setBarredFromElections(true));
   },
-  /** Only a starting replica ignoresLeaders. */
+  /** Only a starting replica ignores leaders. */
   abstain(cluster, member) {
     cluster.crash(member);
     cluster.start(member);

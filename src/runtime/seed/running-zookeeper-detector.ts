@@ -26,7 +26,7 @@ export class RunningZooKeeperDetector {
   }
 
   /** For a caller that polls. */
-  async holdsCutover(): Promise<boolean> {
+  async delaysCutover(): Promise<boolean> {
     const file = await this.find();
     if (file !== null) this.logOnce('info', { file }, WAITING);
     return file !== null;

@@ -97,7 +97,7 @@ async function loadAndFence(
   const runningDetector = new RunningZooKeeperDetector(config, io);
   // The log first, so that no port answers while the wait for ZooKeeper goes on.
   const claimPorts = async (): Promise<boolean> =>
-    !(await runningDetector.holdsCutover()) && (await bindClientPorts(ports.listener));
+    !(await runningDetector.delaysCutover()) && (await bindClientPorts(ports.listener));
   if (stage !== null) {
     await rehearse(config, io, true);
     await preload({ dataDir, io, reader, stage, check, claimPorts });

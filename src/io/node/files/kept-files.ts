@@ -17,7 +17,7 @@ export function keepFileOpen(path: string): void {
   else closeSync(fd);
 }
 
-/** The path that opens `file` as it was when it was kept, or its own path if it is not kept. */
+/** The path that opens `file` as `keepFileOpen` found it, or else its own path. */
 export function keptPathOf(file: string | URL): string {
   const path = typeof file === 'string' ? file : fileURLToPath(file);
   return shared[KEPT]?.get(path) ?? path;
