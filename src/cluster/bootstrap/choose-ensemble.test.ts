@@ -1,10 +1,10 @@
 import { expect, it } from 'vitest';
 import { DEFAULT_TIMEOUTS } from '../../config/timeouts.ts';
 import type { Ancestor } from '../lineage/ancestor.ts';
-import type { LineageNote, LiveStatus } from '../lineage/note.ts';
+import type { LineageNote, LiveStatus } from '../lineage/summary.ts';
 import type { PollResult } from '../peer-poll.ts';
 import { chooseEnsemble } from './choose-ensemble.ts';
-import type { BootstrapNote } from './note.ts';
+import type { BootstrapNote } from './summary.ts';
 
 const idOf = (letter: string) => new Uint8Array(16).fill(letter.charCodeAt(0));
 

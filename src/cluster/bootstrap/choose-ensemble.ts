@@ -1,9 +1,9 @@
 import { hexOf } from '../../base/bytes.ts';
 import type { Timeouts } from '../../config/timeouts.ts';
 import { addressTexts, areDisjoint } from '../admission/used-addresses.ts';
-import type { LineageNote } from '../lineage/note.ts';
+import type { LineageNote } from '../lineage/summary.ts';
 import { latest, type PollResult, serverIdsOf } from '../peer-poll.ts';
-import type { BootstrapNote } from './note.ts';
+import type { BootstrapNote } from './summary.ts';
 
 interface Seen {
   readonly serverId: number;

@@ -12,7 +12,7 @@ import { NamedNetwork, NO_CHECKSUMS } from '../transport/named-network.test-help
 import { peerTime } from '../transport/peer-timeouts.test-helper.ts';
 import { WITHOUT_DATA } from './ensemble-bootstrap.test-helper.ts';
 import { EnsembleBootstrap, ReplacedError } from './ensemble-bootstrap.ts';
-import { type ReportedEnsemble, serveBootstrap } from './note.ts';
+import { type ReportedEnsemble, serveBootstrap } from './summary.ts';
 
 const stops: (() => Promise<void> | void)[] = [];
 

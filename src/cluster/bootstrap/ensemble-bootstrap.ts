@@ -11,7 +11,6 @@ import { NOT_READY, type PeerIo, type PeerListener } from '../transport/listener
 import type { PeerAddress } from '../transport/peers.ts';
 import { Commitment } from './commitment.ts';
 import type { CreationGate } from './creation.ts';
-import { type BootstrapNote, serveBootstrap } from './note.ts';
 import {
   type BootstrapObstacle,
   type BootstrapWait,
@@ -25,6 +24,7 @@ import {
   planJoin,
   unheard,
 } from './plan.ts';
+import { type BootstrapNote, serveBootstrap } from './summary.ts';
 import { sameBootstrapText } from './texts.ts';
 
 const ASK_EVERY_MS = SCHEDULE.bootstrap.periodMs;

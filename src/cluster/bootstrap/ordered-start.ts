@@ -2,8 +2,8 @@ import { type QuorumSpec, Quorums } from '../../paxos/quorum.ts';
 import { answering, latest, type PollResult, serverIdsOf } from '../peer-poll.ts';
 import type { ArchiveView } from './archive-view.ts';
 import type { CreationPolicy } from './creation.ts';
-import type { BootstrapNote } from './note.ts';
 import type { Seed } from './seeds.ts';
+import type { BootstrapNote } from './summary.ts';
 
 const START_TOGETHER =
   'The reachable servers are a quorum, but a new ensemble needs all its voters, so start the others. ' +

@@ -2,7 +2,7 @@ import { sameBytes } from '../../base/bytes.ts';
 import { type QuorumSpec, Quorums } from '../../paxos/quorum.ts';
 import { answering, latest, type PollResult, serverIdsOf } from '../peer-poll.ts';
 import type { ProbeReply } from '../reconciler/probe.ts';
-import type { BootstrapNote } from './note.ts';
+import type { BootstrapNote } from './summary.ts';
 
 /** The voters that must be empty before a conversion. */
 export type ConversionNeeds =

@@ -4,7 +4,7 @@ import type { Timeouts } from '../../config/timeouts.ts';
 import type { QuorumSpec } from '../../paxos/quorum.ts';
 import { isBound } from '../../state/membership.ts';
 import { COMPARE_COPIES, MOVE_AWAY } from '../../storage/advice.ts';
-import type { LineageNote } from '../lineage/note.ts';
+import type { LineageNote } from '../lineage/summary.ts';
 import {
   type AnsweredPoll,
   answering,
@@ -23,9 +23,9 @@ import {
   type CreationPolicy,
   mayCreate,
 } from './creation.ts';
-import type { BootstrapNote, ReportedEnsemble } from './note.ts';
 import { orderedStartAdvice } from './ordered-start.ts';
 import { chooseSeed, epochAfter, type Seed } from './seeds.ts';
+import type { BootstrapNote, ReportedEnsemble } from './summary.ts';
 import { lineDifferences, type OwnText, sameBootstrapText } from './texts.ts';
 
 /** Servers that are started together, or a replacement, take less. */

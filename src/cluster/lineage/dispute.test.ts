@@ -7,9 +7,9 @@ import type { Ancestor } from './ancestor.ts';
 import { type Dispute, type NumberedLine, putDispute, takeDispute } from './dispute.ts';
 import type { WriteEvidence } from './divergent-write-search.ts';
 import { whyToGiveWay } from './later-writes.ts';
-import type { LineageNote } from './note.ts';
 import { planRejoining } from './rejoining.ts';
 import { writesSinceSplit } from './side-writes.ts';
+import type { LineageNote } from './summary.ts';
 
 const anchor = (slot: number) => ({ slot, hash: new Uint8Array(32).fill(slot) });
 const OLD = new Uint8Array(16).fill(1);

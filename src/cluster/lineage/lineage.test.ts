@@ -9,8 +9,8 @@ import {
   takeAncestors,
   withDetails,
 } from './ancestor.ts';
-import { type LineageNote, type LiveStatus, putNote, takeNote } from './note.ts';
 import { type PeerAnswer, planRecovery } from './recovery-plan.ts';
+import { type LineageNote, type LiveStatus, putNote, takeNote } from './summary.ts';
 
 const id = (byte: number) => new Uint8Array(16).fill(byte);
 const at = (slot: number, round = 1) => ({

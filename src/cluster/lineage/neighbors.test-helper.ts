@@ -1,7 +1,7 @@
 import type { Ancestor } from './ancestor.ts';
-import type { LineageDetails, LineageNote, LiveStatus, Rival } from './note.ts';
 import type { Relation } from './relatives.ts';
 import type { Neighbor } from './service-plan.ts';
+import type { LineageDetails, LineageNote, LiveStatus, Rival } from './summary.ts';
 
 export const id = (byte: number) => new Uint8Array(16).fill(byte);
 export const OWN = id(5);

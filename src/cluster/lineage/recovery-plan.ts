@@ -1,8 +1,8 @@
 import { sameBytes } from '../../base/bytes.ts';
 import { type QuorumSpec, Quorums } from '../../paxos/quorum.ts';
 import { findAncestor } from './ancestor.ts';
-import type { LineageNote } from './note.ts';
 import { comparePositions, type ReplicaPosition } from './position.ts';
+import type { LineageNote } from './summary.ts';
 
 export type SurvivorState =
   | 'intact'

@@ -1,8 +1,8 @@
 import { hasWildcard, withHost } from '../../protocol/server-line.ts';
 import { addressTexts } from '../admission/used-addresses.ts';
 import type { NumberedLine } from './dispute.ts';
-import type { LineageNote } from './note.ts';
 import type { SideMember } from './sides.ts';
+import type { LineageNote } from './summary.ts';
 
 /** What becomes of a server that has set its data aside, with the server lines as they are. */
 export type Prospect =

@@ -7,7 +7,7 @@ import {
   type UsedAddresses,
 } from '../admission/used-addresses.ts';
 import { type Ancestor, findAncestor } from './ancestor.ts';
-import { isOfEnsemble, type LineageNote } from './note.ts';
+import { isOfEnsemble, type LineageNote } from './summary.ts';
 
 /** What another server's volume is to this server's. */
 export type Relation =

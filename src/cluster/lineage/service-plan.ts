@@ -1,8 +1,8 @@
 import type { Timeouts } from '../../config/timeouts.ts';
 import { type AnsweredPoll, serverIdsOf } from '../peer-poll.ts';
 import { findAncestor } from './ancestor.ts';
-import { isOfEnsemble, type LineageNote, type Rival } from './note.ts';
 import { hasQuorum, isStronger, type Relation } from './relatives.ts';
+import { isOfEnsemble, type LineageNote, type Rival } from './summary.ts';
 
 /** The latest note from an address, which may have fallen silent since. */
 export interface Neighbor extends AnsweredPoll<LineageNote> {

@@ -1,8 +1,8 @@
 import { sameBytes } from '../../base/bytes.ts';
 import { type Ancestor, findAncestor } from './ancestor.ts';
 import { OWN_START, type WriteEvidence } from './divergent-write-search.ts';
-import { isOfEnsemble, type LineageNote } from './note.ts';
 import { comparePositions } from './position.ts';
+import { isOfEnsemble, type LineageNote } from './summary.ts';
 
 /** Whether a side has client writes since the split. Only `unknown` needs no proof. */
 export type WritesAnswer = 'yes' | 'no' | 'unknown';

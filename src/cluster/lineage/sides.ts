@@ -1,7 +1,7 @@
 import { type AnsweredPoll, serverIdsOf } from '../peer-poll.ts';
-import type { LineageNote } from './note.ts';
 import { hasQuorum } from './relatives.ts';
 import type { WritesAnswer } from './side-writes.ts';
+import type { LineageNote } from './summary.ts';
 
 /** One of the histories between which an operator chooses. */
 export interface ConflictSide {

@@ -1,8 +1,8 @@
 import { check } from '../../base/check.ts';
-import { isOfEnsemble } from './note.ts';
 import { hasQuorum, isStronger } from './relatives.ts';
 import type { Neighbor, ServiceHold, ServicePlan } from './service-plan.ts';
 import type { LineageAction, LineageState, LineageStep, StepFacts } from './step.ts';
+import { isOfEnsemble } from './summary.ts';
 
 /** Compares a step with the rules in `runtime/lineage/README.md`. */
 export function checkStep(before: LineageState, facts: StepFacts, step: LineageStep): void {

@@ -1,6 +1,5 @@
 import type { PollResult } from '../peer-poll.ts';
 import type { NumberedLine } from './dispute.ts';
-import type { LineageNote } from './note.ts';
 import {
   type LineageFacts,
   type LineageFinding,
@@ -8,6 +7,7 @@ import {
   planService,
   type ServicePlan,
 } from './service-plan.ts';
+import type { LineageNote } from './summary.ts';
 
 /** What one step leaves to the next. It exists only in memory. */
 export interface LineageState {

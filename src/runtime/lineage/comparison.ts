@@ -1,9 +1,9 @@
 import type { EnsembleConflict } from '../../admin/status.ts';
 import { hexOf } from '../../base/bytes.ts';
-import { isOfEnsemble, type LineageNote } from '../../cluster/lineage/note.ts';
 import { type Loser, planRejoining, type Rejoining } from '../../cluster/lineage/rejoining.ts';
 import { isSearching, tailOf, writesSinceSplit } from '../../cluster/lineage/side-writes.ts';
 import { type ConflictSide, type SideMember, sideOf } from '../../cluster/lineage/sides.ts';
+import { isOfEnsemble, type LineageNote } from '../../cluster/lineage/summary.ts';
 import { sleep } from '../../io/clock.ts';
 import type { Keep } from '../operator/messages.ts';
 import type { LineageDriver } from './lineage.ts';

@@ -1,8 +1,8 @@
 import type { PeerNotes } from '../../cluster/admission/peer-notes.ts';
 import type { AdmissionStatus } from '../../cluster/admission/status.ts';
 import { NEVER_USED } from '../../cluster/admission/used-addresses.ts';
-import type { LineageDetails, LineageNote, LiveStatus } from '../../cluster/lineage/note.ts';
 import { positionOf, type ReplicaPosition } from '../../cluster/lineage/position.ts';
+import type { LineageDetails, LineageNote, LiveStatus } from '../../cluster/lineage/summary.ts';
 import type { PeerAddress } from '../../cluster/transport/peers.ts';
 import type { Timeouts } from '../../config/timeouts.ts';
 import type { Clock } from '../../io/clock.ts';

@@ -8,12 +8,6 @@ import type { BootstrapObstacle } from '../../cluster/bootstrap/plan.ts';
 import { type Ancestor, findAncestor, mergeAncestors } from '../../cluster/lineage/ancestor.ts';
 import type { JoinSettings } from '../../cluster/lineage/dispute.ts';
 import { whyToGiveWay } from '../../cluster/lineage/later-writes.ts';
-import {
-  isOfEnsemble,
-  type LineageNote,
-  type LiveStatus,
-  putNote,
-} from '../../cluster/lineage/note.ts';
 import { siblingRank } from '../../cluster/lineage/relatives.ts';
 import type { ServicePlan } from '../../cluster/lineage/service-plan.ts';
 import { checkStep } from '../../cluster/lineage/step.checks.ts';
@@ -24,6 +18,12 @@ import {
   type StepFacts,
   stepLineage,
 } from '../../cluster/lineage/step.ts';
+import {
+  isOfEnsemble,
+  type LineageNote,
+  type LiveStatus,
+  putNote,
+} from '../../cluster/lineage/summary.ts';
 import { awaitedIn, type PeerPoll, type PollResult, serverIdsOf } from '../../cluster/peer-poll.ts';
 import { FrameType } from '../../cluster/transport/frames.ts';
 import { type Hello, Purpose } from '../../cluster/transport/hello.ts';

@@ -1,9 +1,9 @@
 import { distinct } from '../../cluster/admission/address-book.ts';
 import { announcedBy } from '../../cluster/admission/addresses.ts';
 import { addressTexts } from '../../cluster/admission/used-addresses.ts';
-import { isOfEnsemble, type LineageNote } from '../../cluster/lineage/note.ts';
 import { type OwnVolume, type Relation, relationOf } from '../../cluster/lineage/relatives.ts';
 import type { Neighbor, ServiceHold } from '../../cluster/lineage/service-plan.ts';
+import { isOfEnsemble, type LineageNote } from '../../cluster/lineage/summary.ts';
 import { answering, type PeerPoll, serverIdsOf } from '../../cluster/peer-poll.ts';
 import { type Hello, Purpose } from '../../cluster/transport/hello.ts';
 import type { PeerAddress } from '../../cluster/transport/peers.ts';

@@ -1,8 +1,8 @@
 import type { OperatorFields } from '../../admin/operator-actions.ts';
 import type { EnsembleConflict } from '../../admin/status.ts';
-import { isOfEnsemble, type LineageNote } from '../../cluster/lineage/note.ts';
 import { hasQuorum } from '../../cluster/lineage/relatives.ts';
 import type { Neighbor } from '../../cluster/lineage/service-plan.ts';
+import { isOfEnsemble, type LineageNote } from '../../cluster/lineage/summary.ts';
 import { serverIdsOf } from '../../cluster/peer-poll.ts';
 import { CommandRefusedError } from '../operator/dispatcher.ts';
 import { KEEP_CHOICES, type Keep } from '../operator/messages.ts';

@@ -16,9 +16,9 @@ import {
   membershipIn,
 } from '../../cluster/bootstrap/genesis.ts';
 import { serveJoining } from '../../cluster/bootstrap/joining.ts';
-import { type KnownMember, serveBootstrap } from '../../cluster/bootstrap/note.ts';
 import type { BootstrapObstacle } from '../../cluster/bootstrap/plan.ts';
 import { type Seed, SPENT } from '../../cluster/bootstrap/seeds.ts';
+import { type KnownMember, serveBootstrap } from '../../cluster/bootstrap/summary.ts';
 import { publishedServers } from '../../cluster/bootstrap/texts.ts';
 import type { JoinSettings } from '../../cluster/lineage/dispute.ts';
 import { answering } from '../../cluster/peer-poll.ts';

@@ -1,7 +1,7 @@
 import { Writer } from '../../base/writer.ts';
 import { ReplacedError } from '../../cluster/bootstrap/ensemble-bootstrap.ts';
-import type { ReportedEnsemble } from '../../cluster/bootstrap/note.ts';
 import { epochAfter, type Seed, SPENT } from '../../cluster/bootstrap/seeds.ts';
+import type { ReportedEnsemble } from '../../cluster/bootstrap/summary.ts';
 import type { ServerConfig } from '../../config/server-config.ts';
 import { discardSeed, seedOwnDirectory, writeSeed } from '../../datadir/seed.ts';
 import { type Configuration, encodeConfiguration } from '../../paxos/configuration.ts';
