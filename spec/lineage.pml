@@ -12,7 +12,7 @@
  *
  * Not modelled: clones, holds that a member passes on, the sole voter that a quorum dials, and the
  * successor's own writes. The running old voters always reach each other and resolve names alike.
- * A server reads a note and acts on it in one step, except when it sets its data aside.
+ * A server reads a summary and acts on it in one step, except when it sets its data aside.
  *
  * Assumption ONE_STALE_RECORD: while the old ensemble has no leader, stale DNS records lead between
  * it and a copy in only one direction within ten seconds. Both directions look like a successor

@@ -1,10 +1,10 @@
 import type { Clock } from '../io/clock.ts';
 import type { Peer } from '../io/network.ts';
 import { startTask } from '../io/scheduler.ts';
-import { decodeJoiningNote, type FoundEnsemble } from './bootstrap/joining.ts';
-import { type BootstrapNote, decodeNote } from './bootstrap/summary.ts';
+import { decodeJoining, type FoundEnsemble } from './bootstrap/joining.ts';
+import { type BootstrapSummary, decodeSummary } from './bootstrap/summary.ts';
 import { type PeerHistory, requestEntries, takePeerHistory } from './catch-up/incoming-transfer.ts';
-import { type LineageNote, takeNote } from './lineage/summary.ts';
+import { type LineageSummary, takeSummary } from './lineage/summary.ts';
 import { decodeProbeReply, type ProbeReply } from './reconciler/probe.ts';
 import { FrameType } from './transport/frames.ts';
 import { type Hello, Purpose } from './transport/hello.ts';
@@ -14,23 +14,23 @@ import type { PeerAddress } from './transport/peers.ts';
 
 /** Every version since 0.2.0 answers these questions, so their formats must stay compatible. */
 interface Replies {
-  readonly bootstrap: BootstrapNote;
+  readonly bootstrap: BootstrapSummary;
   readonly joining: FoundEnsemble;
   readonly probe: ProbeReply;
-  readonly lineage: LineageNote;
+  readonly lineage: LineageSummary;
 }
 type Topic = keyof Replies;
 
 const QUESTIONS: { readonly [T in Topic]: Omit<RpcRequest<Replies[T]>, 'hello'> } = {
   bootstrap: {
     replyType: FrameType.bootstrap,
-    decode: decodeNote,
+    decode: decodeSummary,
     limit: 'longQuestion',
     isLong: true,
   },
-  joining: { replyType: FrameType.joining, decode: decodeJoiningNote, isLong: true },
+  joining: { replyType: FrameType.joining, decode: decodeJoining, isLong: true },
   probe: { replyType: FrameType.probeReply, decode: decodeProbeReply },
-  lineage: { replyType: FrameType.lineage, decode: takeNote },
+  lineage: { replyType: FrameType.lineage, decode: takeSummary },
 };
 /** Callers announce addresses, so their number has no other bound. */
 const ROWS_MAX = 4_096;
@@ -115,10 +115,10 @@ export class PeerPoll {
     hello: Partial<Hello> = {},
   ): void {
     const { nowMs, timeouts } = this.self.peerIo;
-    const { noteAgeMs, question } = timeouts.configured;
+    const { summaryAgeMs, question } = timeouts.configured;
     for (const target of targetsOf(peers)) {
       const { inFlight, handshakes, askedMs } = this.row(topic, target);
-      const pauseMs = Math.max(intervalMs, handshakes > 0 ? noteAgeMs - question.normalMs : 0);
+      const pauseMs = Math.max(intervalMs, handshakes > 0 ? summaryAgeMs - question.normalMs : 0);
       if (inFlight > 0 || nowMs() - askedMs < pauseMs) continue;
       void this.askAt(topic, target, hello, onAnswer).then(onAnswer);
     }

@@ -30,7 +30,7 @@ export interface ConnectionLimits {
   readonly linkSilence: AdaptiveLimit;
   /** Each step of a question with a connection of its own: connect, handshakes and reply. */
   readonly question: AdaptiveLimit;
-  /** The same for the bootstrap note, which includes the first log entry. */
+  /** The same for the bootstrap summary, which includes the first log entry. */
   readonly longQuestion: AdaptiveLimit;
   /** Each step from a dynamic observer's dial to its welcome. A stopped process never answers. */
   readonly upstreamWelcome: AdaptiveLimit;
@@ -110,7 +110,7 @@ export interface Timeouts extends ConnectionLimits {
    * A silent server's last answer counts for this long: it keeps an empty server from joining
    * another ensemble, or keeps up a hold between ensembles that do not name each other.
    */
-  readonly noteAgeMs: number;
+  readonly summaryAgeMs: number;
   /** A running ancestor has called its starting successor by then. */
   readonly ancestorCallMs: number;
   /** An old server without later writes has given way by then, and needs no alert. */
@@ -195,7 +195,7 @@ export function deriveTimeouts(settings: TimingSettings): Timeouts {
     treeLagMs: stretched(1_000),
     gossipIdleMs: Math.max(stretched(15_000), syncLimitMs),
     gossipSilenceMs: Math.max(stretched(60_000), 4 * syncLimitMs),
-    noteAgeMs: stretched(10_000),
+    summaryAgeMs: stretched(10_000),
     ancestorCallMs: stretched(1_200),
     givesWayMs: stretched(3_000),
     quorumLostMs: stretched(3_000),

@@ -27,11 +27,11 @@ import {
 import type { PeerNotesStore } from './peer-notes-store.ts';
 import {
   decodeReport,
-  decodeWelcomeNote,
+  decodeWelcomeExtra,
   encodeReport,
-  encodeWelcomeNote,
+  encodeWelcomeExtra,
   type PeerReport,
-  type WelcomeNote,
+  type WelcomeExtra,
 } from './report.ts';
 import { RollbackDetector } from './rollbacks.ts';
 import type { StartupWatermarks } from './startup-watermarks.ts';
@@ -77,7 +77,7 @@ interface Caller {
 }
 
 /** A verified peer's welcome. Its claim of a rollback is believed unless the histories conflict. */
-interface CheckedWelcome extends WelcomeNote {
+interface CheckedWelcome extends WelcomeExtra {
   claim: 'none' | 'comparing' | 'conflicting';
 }
 
@@ -244,7 +244,7 @@ export class PeerAdmission implements AdmissionGate {
   beforeSending(id: number, welcome: Welcome): Promise<void> | null {
     const { startState } = this.options;
     const had = startState.stateFor(id);
-    const { remembered } = decodeWelcomeNote(new Reader(welcome.extra));
+    const { remembered } = decodeWelcomeExtra(new Reader(welcome.extra));
     const isClaim = had && remembered && this.running?.rollbacks.isClaim(remembered, had);
     return isClaim ? null : startState.confirm(id);
   }
@@ -271,7 +271,7 @@ export class PeerAdmission implements AdmissionGate {
 
   welcome(writer: Writer, { serverId, identity }: Greeting): void {
     const remembered = this.running?.rollbacks.rememberedOf(serverId, identity) ?? null;
-    encodeWelcomeNote(writer, { remembered, used: this.options.peerNotes.used });
+    encodeWelcomeExtra(writer, { remembered, used: this.options.peerNotes.used });
   }
 
   report(writer: Writer, id: number): void {
@@ -318,7 +318,10 @@ export class PeerAdmission implements AdmissionGate {
     had: Watermark,
   ): void {
     const { addressBook, conflictsAt, logger } = this.options;
-    const note: CheckedWelcome = { ...decodeWelcomeNote(new Reader(welcome.extra)), claim: 'none' };
+    const note: CheckedWelcome = {
+      ...decodeWelcomeExtra(new Reader(welcome.extra)),
+      claim: 'none',
+    };
     this.welcomes.set(welcome, note);
     const { remembered, used } = note;
     addressBook.learnFrom(used);

@@ -25,7 +25,7 @@ export interface PeerReport {
 }
 
 /** What a member appends to its welcome. */
-export interface WelcomeNote {
+export interface WelcomeExtra {
   /** What the sender remembers of the caller's votes, or null if it has seen none. */
   readonly remembered: Remembered | null;
   readonly used: UsedAddresses;
@@ -64,13 +64,13 @@ export function decodeReport(reader: Reader): PeerReport {
   };
 }
 
-export function encodeWelcomeNote(writer: Writer, { remembered, used }: WelcomeNote): void {
+export function encodeWelcomeExtra(writer: Writer, { remembered, used }: WelcomeExtra): void {
   putWatermark(writer, remembered?.watermark ?? null);
   if (remembered !== null) writer.f64(remembered.configurationId);
   putUsed(writer, used);
 }
 
-export function decodeWelcomeNote(reader: Reader): WelcomeNote {
+export function decodeWelcomeExtra(reader: Reader): WelcomeExtra {
   const watermark = reader.remaining > 0 ? takeWatermark(reader) : null;
   const remembered = watermark && { watermark, configurationId: count(reader.f64()) };
   return { remembered, used: takeUsed(reader) };

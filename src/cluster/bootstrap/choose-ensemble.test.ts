@@ -1,10 +1,10 @@
 import { expect, it } from 'vitest';
 import { DEFAULT_TIMEOUTS } from '../../config/timeouts.ts';
 import type { Ancestor } from '../lineage/ancestor.ts';
-import type { LineageNote, LiveStatus } from '../lineage/summary.ts';
+import type { LineageSummary, LiveStatus } from '../lineage/summary.ts';
 import type { PollResult } from '../peer-poll.ts';
 import { chooseEnsemble } from './choose-ensemble.ts';
-import type { BootstrapNote } from './summary.ts';
+import type { BootstrapSummary } from './summary.ts';
 
 const idOf = (letter: string) => new Uint8Array(16).fill(letter.charCodeAt(0));
 
@@ -18,7 +18,7 @@ function seen<T>(serverId: number, reply: unknown): PollResult<T> {
  * of `a`, and `r` is one whose volume was brought from staging. `l` is `a` with a leader.
  * `k` is `a` with the addresses of `n` and `c` in its log.
  */
-function lineageOf(letter: string): Partial<LineageNote> {
+function lineageOf(letter: string): Partial<LineageSummary> {
   const ancestors = 'str'.includes(letter) ? [{ clusterId: idOf('a') } as Ancestor] : [];
   const host = { c: 'staging', r: 'staging', n: '10.0.0.1' }[letter] ?? 's1';
   const used = { current: [`${host}:2888`], former: [] };
@@ -28,7 +28,7 @@ function lineageOf(letter: string): Partial<LineageNote> {
     live: {
       addresses: letter === 'k' ? ['10.0.0.1:2888', 'staging:2888'] : [],
     } as unknown as LiveStatus,
-    details: { used, isAtHome: host !== 'staging' } as unknown as LineageNote['details'],
+    details: { used, isAtHome: host !== 'staging' } as unknown as LineageSummary['details'],
   };
 }
 
@@ -55,9 +55,9 @@ it.each<[string, number[] | null]>([
   const ids = [...volumes].map((_, i) => i + 1);
   const ensembleOf = (letter: string) =>
     letter === '-' ? null : { clusterId: idOf('cnlk'.includes(letter) ? 'a' : letter) };
-  const notes = [...volumes].map((one, i) =>
-    seen<BootstrapNote>(i + 1, { ensemble: ensembleOf(one) }),
+  const summaries = [...volumes].map((one, i) =>
+    seen<BootstrapSummary>(i + 1, { ensemble: ensembleOf(one) }),
   );
-  const lineages = [...volumes].map((one, i) => seen<LineageNote>(i + 1, lineageOf(one)));
-  expect(chooseEnsemble(ids, notes, lineages, DEFAULT_TIMEOUTS).members).toEqual(members);
+  const lineages = [...volumes].map((one, i) => seen<LineageSummary>(i + 1, lineageOf(one)));
+  expect(chooseEnsemble(ids, summaries, lineages, DEFAULT_TIMEOUTS).members).toEqual(members);
 });

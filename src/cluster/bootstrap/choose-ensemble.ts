@@ -1,15 +1,15 @@
 import { hexOf } from '../../base/bytes.ts';
 import type { Timeouts } from '../../config/timeouts.ts';
 import { addressTexts, areDisjoint } from '../admission/used-addresses.ts';
-import type { LineageNote } from '../lineage/summary.ts';
+import type { LineageSummary } from '../lineage/summary.ts';
 import { latest, type PollResult, serverIdsOf } from '../peer-poll.ts';
-import type { BootstrapNote } from './summary.ts';
+import type { BootstrapSummary } from './summary.ts';
 
 interface Seen {
   readonly serverId: number;
   /** The cluster id. A clone is an ensemble of its own. */
   readonly key: string;
-  readonly lineage: LineageNote | undefined;
+  readonly lineage: LineageSummary | undefined;
   /** Its volume was brought from other addresses, so it replaces no ensemble here. */
   readonly isStray: boolean;
 }
@@ -28,28 +28,28 @@ export interface EnsembleChoice {
  */
 export function chooseEnsemble(
   voters: readonly number[],
-  notes: readonly PollResult<BootstrapNote>[],
-  lineages: readonly PollResult<LineageNote>[],
-  { noteAgeMs }: Timeouts,
+  summaries: readonly PollResult<BootstrapSummary>[],
+  lineages: readonly PollResult<LineageSummary>[],
+  { summaryAgeMs }: Timeouts,
 ): EnsembleChoice {
-  const addresses = addressTexts(notes.map(({ address }) => address));
+  const addresses = addressTexts(summaries.map(({ address }) => address));
   const recent = <T>(all: readonly PollResult<T>[], id: number): T | undefined =>
-    latest(all).find(({ serverId, ageMs }) => serverId === id && ageMs < noteAgeMs)?.reply;
+    latest(all).find(({ serverId, ageMs }) => serverId === id && ageMs < summaryAgeMs)?.reply;
   const usedAt = (id: number) => recent(lineages, id)?.details?.used.current ?? [];
   // A server of this file's spelling has the other spellings of its members in its log.
-  const spellings = serverIdsOf(notes)
+  const spellings = serverIdsOf(summaries)
     .filter((id) => usedAt(id).some((one) => addresses.includes(one)))
     .flatMap((id) => recent(lineages, id)?.live?.addresses ?? []);
-  const seen = serverIdsOf(notes).flatMap((serverId): Seen[] => {
-    const note = recent(notes, serverId);
+  const seen = serverIdsOf(summaries).flatMap((serverId): Seen[] => {
+    const summary = recent(summaries, serverId);
     const lineage = recent(lineages, serverId);
     // A server that is still loading answers only about its lineage.
-    const clusterId = note === undefined ? lineage?.clusterId : note.ensemble?.clusterId;
+    const clusterId = summary === undefined ? lineage?.clusterId : summary.ensemble?.clusterId;
     if (!clusterId) return [];
     const known = lineage?.details?.isAtHome ? [...addresses, ...spellings] : addresses;
     const isElsewhere = areDisjoint(usedAt(serverId), known);
     // The file may spell the addresses differently, so such servers are compared with each other.
-    const site = serverIdsOf(notes).find((id) =>
+    const site = serverIdsOf(summaries).find((id) =>
       usedAt(id).some((one) => usedAt(serverId).includes(one)),
     );
     const isStray = isElsewhere && lineage?.details?.isAtHome === false;

@@ -37,12 +37,12 @@ class Blank {
   constructor(id: number) {
     this.id = id;
     const { clock } = this;
-    const note = (fields: LogFields, message: string) => this.said.push({ message, fields });
+    const record = (fields: LogFields, message: string) => this.said.push({ message, fields });
     this.io = {
       network: new NodeNetwork(),
       checksums: new NodeChecksums(),
       turn: new EventLoopTurn(clock),
-      logger: { ...silentLogger, info: note, warn: note },
+      logger: { ...silentLogger, info: record, warn: record },
       ...peerTime(() => clock.monotonicMs()),
     };
     this.listener = new PeerListener(this.io, id, null);
@@ -232,10 +232,10 @@ describe('empty replicas', () => {
     const three = await new Blank(3).listen();
     const ensemble = ensembleOf([1, 11, true], [2, 22, true], [3, 3, false]);
     let hasAnswered = false;
-    const note = { identity: identityOf(3), text: 'the same', ensemble };
+    const summary = { identity: identityOf(3), text: 'the same', ensemble };
     serveBootstrap(
       three.listener,
-      () => note,
+      () => summary,
       () => {
         hasAnswered = true;
       },
@@ -254,10 +254,10 @@ describe('empty replicas', () => {
     three.deadAddresses.push(...deadAddresses);
     const ensemble = ensembleOf([1, 11, true], [2, 22, true], [3, 3, false]);
     let asked = 0;
-    const note = { identity: identityOf(3), text: 'the same', ensemble };
+    const summary = { identity: identityOf(3), text: 'the same', ensemble };
     serveBootstrap(
       three.listener,
-      () => (++asked > 3 ? note : null),
+      () => (++asked > 3 ? summary : null),
       () => {},
     );
     void two.bootstrap([one]).enter();
@@ -270,8 +270,8 @@ describe('empty replicas', () => {
     const ensemble = ensembleOf([1, 1, true], [2, 22, true], [3, 3, true]);
     const heardBy: number[] = [];
     for (const { id, listener } of [one, three]) {
-      const note = () => ({ identity: identityOf(id), text: 'whatever', ensemble });
-      serveBootstrap(listener, note, () => heardBy.push(id));
+      const summary = () => ({ identity: identityOf(id), text: 'whatever', ensemble });
+      serveBootstrap(listener, summary, () => heardBy.push(id));
     }
     two.reaches(three, () => heardBy.includes(1));
     await expect(two.bootstrap([one, three]).enter()).rejects.toThrow(ReplacedError);
@@ -285,17 +285,17 @@ describe('empty replicas', () => {
     const since = ensembleOf([1, 1, true], [2, 2, true], [3, 3, true]);
     const latest = { ...since, configuration: { ...since.configuration, id: 2 } };
     let hasAnswered = false;
-    const note = { identity: identityOf(1), text: 'whatever' };
+    const summary = { identity: identityOf(1), text: 'whatever' };
     serveBootstrap(
       one.listener,
-      () => ({ ...note, ensemble: before }),
+      () => ({ ...summary, ensemble: before }),
       () => {
         hasAnswered = true;
       },
     );
     serveBootstrap(
       three.listener,
-      () => ({ ...note, ensemble: latest }),
+      () => ({ ...summary, ensemble: latest }),
       () => {},
     );
     two.reaches(three, () => hasAnswered);

@@ -24,7 +24,7 @@ import {
   planJoin,
   unheard,
 } from './plan.ts';
-import { type BootstrapNote, serveBootstrap } from './summary.ts';
+import { type BootstrapSummary, serveBootstrap } from './summary.ts';
 import { sameBootstrapText } from './texts.ts';
 
 const ASK_EVERY_MS = SCHEDULE.bootstrap.periodMs;
@@ -89,11 +89,11 @@ export class EnsembleBootstrap {
     // by now. Both are asked at once, and so is a peer whose progress this server waits for.
     serveBootstrap(
       listener,
-      () => this.note(),
+      () => this.summary(),
       ({ serverId }) => {
         this.askedBy.add(serverId);
-        const note = latest(this.notes()).find((one) => one.serverId === serverId)?.reply;
-        if (!note || (note.commitment ?? Commitment.committed) < this.commitment) this.ask();
+        const summary = latest(this.summaries()).find((one) => one.serverId === serverId)?.reply;
+        if (!summary || (summary.commitment ?? Commitment.committed) < this.commitment) this.ask();
       },
     );
     listener.serve(Purpose.messages, (hello) => {
@@ -142,7 +142,7 @@ export class EnsembleBootstrap {
   }
 
   /** Once it has chosen an ensemble, it must not be counted for another. */
-  private note(): BootstrapNote | null {
+  private summary(): BootstrapSummary | null {
     if (this.isOver) return null;
     const { identity, text, seed, gate, ranStandalone } = this.options;
     // A take-over or an import does not depend on the archive.
@@ -155,7 +155,7 @@ export class EnsembleBootstrap {
     return [...this.options.others, ...this.unlisted.values()];
   }
 
-  private notes(): PollResult<BootstrapNote>[] {
+  private summaries(): PollResult<BootstrapSummary>[] {
     return this.options.peerPoll.read('bootstrap', this.peers());
   }
 
@@ -171,8 +171,8 @@ export class EnsembleBootstrap {
     if (this.isOver) return;
     const { options, commitment, askedBy } = this;
     const nowMs = options.io.nowMs();
-    const notes = this.notes();
-    if (notes.some(({ reply }) => reply?.ensemble)) {
+    const summaries = this.summaries();
+    if (summaries.some(({ reply }) => reply?.ensemble)) {
       this.ensembleSeenMs ??= nowMs;
       options.peerPoll.poll('lineage', options.others, ASK_EVERY_MS, () => this.decide());
     }
@@ -186,9 +186,9 @@ export class EnsembleBootstrap {
       contactAgeMs: nowMs - this.contactedMs,
       ensembleAgeMs: nowMs - (this.ensembleSeenMs ?? nowMs),
     };
-    const plan = planJoin(facts, notes, options.gate?.facts ?? null);
+    const plan = planJoin(facts, summaries, options.gate?.facts ?? null);
     const ownArchive = () => options.gate?.view() ?? [];
-    this.obstacle = plan.kind === 'wait' ? obstacleOf(plan, facts, notes, ownArchive) : null;
+    this.obstacle = plan.kind === 'wait' ? obstacleOf(plan, facts, summaries, ownArchive) : null;
     if (plan.kind === 'wait') this.wait(plan, facts);
     else this.settle(plan.kind === 'refuse' ? new ReplacedError(plan.reason) : plan);
   }
@@ -225,7 +225,7 @@ export class EnsembleBootstrap {
       clock.after(0, () => this.ask());
     }
     const { commitment } = this;
-    if (leastCommitment({ ...facts, commitment }, this.notes()) < Commitment.agreed) return;
+    if (leastCommitment({ ...facts, commitment }, this.summaries()) < Commitment.agreed) return;
     this.isCommitting = true;
     commit().then(
       () => {
@@ -238,21 +238,23 @@ export class EnsembleBootstrap {
 
   private logMissingPeers(): void {
     const { voterSpec, serverId, text, listener, io } = this.options;
-    const notes = this.notes();
+    const summaries = this.summaries();
     const isVoter = (id: number): boolean => voterSpec.voters.some((one) => one.id === id);
     // A far peer's first answer takes seconds.
     const isEarly = io.nowMs() - this.startedMs < io.timeouts.configured.startGraceMs;
-    const servers = unheard(notes)
-      .filter((id) => isVoter(id) || !isAbsent(notes, id))
-      .filter((id) => !isEarly || notes.some((one) => one.serverId === id && one.refusal !== null));
-    const refusals = notes.flatMap((one) => (one.refusal ? [[one.serverId, one.refusal]] : []));
+    const servers = unheard(summaries)
+      .filter((id) => isVoter(id) || !isAbsent(summaries, id))
+      .filter(
+        (id) => !isEarly || summaries.some((one) => one.serverId === id && one.refusal !== null),
+      );
+    const refusals = summaries.flatMap((one) => (one.refusal ? [[one.serverId, one.refusal]] : []));
     const why = refusals.length > 0 ? { refused: Object.fromEntries(refusals) } : {};
     // Each may wait for the others because its own name means 127.0.1.1 to it, as on Debian.
     const { advice } = this.obstacle ?? {};
     const fields = { servers, ...why, listensOn: listener.address, ...(advice && { advice }) };
     if (servers.length > 0)
       this.log('warn', fields, 'bootstrap is waiting for unreachable servers');
-    const unlike = latest(notes)
+    const unlike = latest(summaries)
       .filter((one) => !sameBootstrapText(one.reply.text, text, [one.serverId, serverId]))
       .map((one) => one.serverId)
       .filter(isVoter);

@@ -17,14 +17,16 @@ async function creates(
   logger: Logger = silentLogger,
 ): Promise<boolean> {
   const clock = new SimClock();
-  const note = { identity: new Uint8Array(16), text: 'the same', ensemble: null };
+  const summary = { identity: new Uint8Array(16), text: 'the same', ensemble: null };
   vi.spyOn(PeerRpcClient.prototype, 'ask').mockImplementation(async ({ port }) => {
     const ms = queryMs(port, clock.monotonicMs());
     if (ms === null) return { kind: 'silent' };
-    return new Promise((resolve) => clock.after(ms, () => resolve({ kind: 'reply', reply: note })));
+    return new Promise((resolve) =>
+      clock.after(ms, () => resolve({ kind: 'reply', reply: summary })),
+    );
   });
   const io = { logger, ...peerTime(() => clock.monotonicMs()) };
-  const self = { ...note, serverId: 1, io, peerIo: io, clock };
+  const self = { ...summary, serverId: 1, io, peerIo: io, clock };
   const decided = vi.fn();
   const bootstrap = new EnsembleBootstrap({
     ...WITHOUT_DATA,

@@ -7,7 +7,7 @@ import { Purpose } from '../transport/hello.ts';
 import type { PeerListener } from '../transport/listener.ts';
 
 /** A member's reply to a joining observer. */
-export interface JoiningNote {
+export interface JoiningSummary {
   readonly clusterId: Uint8Array;
   /** The server that wrote slot 1. */
   readonly creatorId: number;
@@ -18,28 +18,28 @@ export interface JoiningNote {
 }
 
 /** The same, parsed. */
-export interface FoundEnsemble extends Omit<JoiningNote, 'membershipText'> {
+export interface FoundEnsemble extends Omit<JoiningSummary, 'membershipText'> {
   readonly servers: readonly NamedServer[];
 }
 
 /** Answers joining observers. */
-export function serveJoining(listener: PeerListener, note: () => JoiningNote): void {
+export function serveJoining(listener: PeerListener, summary: () => JoiningSummary): void {
   listener.serve(Purpose.joining, (_hello, frames) => {
-    encodeNote(frames.begin(FrameType.joining), note());
+    encodeSummary(frames.begin(FrameType.joining), summary());
     frames.end();
     return null;
   });
 }
 
 /** `clusterId:16 creatorId:i32 members:ustring genesis:buffer` */
-function encodeNote(writer: Writer, note: JoiningNote): void {
-  writer.raw(note.clusterId);
-  writer.i32(note.creatorId);
-  writer.ustring(note.membershipText);
-  writer.buffer(note.genesis);
+function encodeSummary(writer: Writer, summary: JoiningSummary): void {
+  writer.raw(summary.clusterId);
+  writer.i32(summary.creatorId);
+  writer.ustring(summary.membershipText);
+  writer.buffer(summary.genesis);
 }
 
-export function decodeJoiningNote(reader: Reader): FoundEnsemble {
+export function decodeJoining(reader: Reader): FoundEnsemble {
   const clusterId = reader.raw(ID_BYTES).slice();
   const creatorId = reader.i32();
   const servers = serversIn(reader.ustring() ?? '');

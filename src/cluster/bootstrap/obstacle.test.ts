@@ -19,8 +19,8 @@ it.each([
 ])('a blocked bootstrap names its cause (%#)', (text, askedBy, detail) => {
   const facts = { ...factsOf([1, 1]), askedBy: new Set(askedBy) };
   const outcome = text ? { state: 'reply', reply: { text } } : { state: 'silent', reply: null };
-  const note = { serverId: 2, address: { host: 'b', port: 2888 }, ageMs: 0, ...outcome };
-  expect(obstacleOf({ kind: 'wait', reason: 'peers' }, facts, [note])?.detail).toBe(detail);
+  const summary = { serverId: 2, address: { host: 'b', port: 2888 }, ageMs: 0, ...outcome };
+  expect(obstacleOf({ kind: 'wait', reason: 'peers' }, facts, [summary])?.detail).toBe(detail);
 });
 
 const SILENT = { state: 'silent', reply: null, ageMs: Number.POSITIVE_INFINITY };
@@ -49,9 +49,14 @@ it.each([
   ['a peer with an archive', [1, 1, 1], {}, answers({ archive: [{}] }), POLICY],
 ])('the advice for an absent voter, given %s', (_, weights, own, second, named) => {
   const address = { host: 'b', port: 2888 };
-  const notes = [second, SILENT].map((one, i) => ({ serverId: i + 2, address, ageMs: 0, ...one }));
+  const summaries = [second, SILENT].map((one, i) => ({
+    serverId: i + 2,
+    address,
+    ageMs: 0,
+    ...one,
+  }));
   const facts = { ...factsOf(weights), ...own };
   const wait = { kind: 'wait', reason: 'peers' };
-  const { advice = '' } = obstacleOf(wait, facts, notes, () => own.archive ?? []) ?? {};
+  const { advice = '' } = obstacleOf(wait, facts, summaries, () => own.archive ?? []) ?? {};
   expect(BOTH.filter((text) => advice.includes(text))).toEqual(named);
 });

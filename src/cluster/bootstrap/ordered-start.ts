@@ -3,7 +3,7 @@ import { answering, latest, type PollResult, serverIdsOf } from '../peer-poll.ts
 import type { ArchiveView } from './archive-view.ts';
 import type { CreationPolicy } from './creation.ts';
 import type { Seed } from './seeds.ts';
-import type { BootstrapNote } from './summary.ts';
+import type { BootstrapSummary } from './summary.ts';
 
 const START_TOGETHER =
   'The reachable servers are a quorum, but a new ensemble needs all its voters, so start the others. ' +
@@ -30,7 +30,7 @@ interface WaitingServer extends CreationPolicy {
  */
 export function orderedStartAdvice(
   facts: WaitingServer,
-  notes: readonly PollResult<BootstrapNote>[],
+  summaries: readonly PollResult<BootstrapSummary>[],
   ready: readonly number[],
   ownArchive: () => ArchiveView,
 ): string | undefined {
@@ -38,20 +38,28 @@ export function orderedStartAdvice(
   const present = new Set([serverId, ...ready]);
   const missing = voterSpec.voters.map(({ id }) => id).filter((id) => !present.has(id));
   // A voter that runs is missing for another reason, such as its lines or a firewall.
-  const refusing = notes.filter(({ state }) => state === 'refused');
-  const running = [...serverIdsOf([...answering(notes), ...refusing]), ...askedBy];
+  const refusing = summaries.filter(({ state }) => state === 'refused');
+  const running = [...serverIdsOf([...answering(summaries), ...refusing]), ...askedBy];
   if (missing.length === 0 || missing.some((id) => running.includes(id))) return undefined;
   const rules = new Quorums(voterSpec);
   if (!rules.isElectionQuorum(present) || !rules.isWriteQuorum(present)) return undefined;
-  if (facts.quorums !== undefined || mayHaveData(facts, notes)) return START_TOGETHER;
+  if (facts.quorums !== undefined || mayHaveData(facts, summaries)) return START_TOGETHER;
   const archive = ownArchive();
   const isEmpty = archive !== 'unread' && archive.length === 0;
   return isEmpty ? `${START_TOGETHER} ${BY_MAJORITY}` : START_TOGETHER;
 }
 
 /** Any sign that this is no first installation. A take-over always has a seed. */
-function mayHaveData(facts: WaitingServer, notes: readonly PollResult<BootstrapNote>[]): boolean {
-  const reportsData = ({ ensemble, seed, ranStandalone, archive = [] }: BootstrapNote): boolean =>
+function mayHaveData(
+  facts: WaitingServer,
+  summaries: readonly PollResult<BootstrapSummary>[],
+): boolean {
+  const reportsData = ({
+    ensemble,
+    seed,
+    ranStandalone,
+    archive = [],
+  }: BootstrapSummary): boolean =>
     ensemble !== null ||
     seed !== undefined ||
     ranStandalone === true ||
@@ -60,6 +68,6 @@ function mayHaveData(facts: WaitingServer, notes: readonly PollResult<BootstrapN
     facts.seed !== undefined ||
     facts.hasSetAside === true ||
     facts.contactAgeMs < Number.POSITIVE_INFINITY ||
-    latest(notes).some(({ reply }) => reportsData(reply))
+    latest(summaries).some(({ reply }) => reportsData(reply))
   );
 }

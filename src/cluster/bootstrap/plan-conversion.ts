@@ -2,7 +2,7 @@ import { sameBytes } from '../../base/bytes.ts';
 import { type QuorumSpec, Quorums } from '../../paxos/quorum.ts';
 import { answering, latest, type PollResult, serverIdsOf } from '../peer-poll.ts';
 import type { ProbeReply } from '../reconciler/probe.ts';
-import type { BootstrapNote } from './summary.ts';
+import type { BootstrapSummary } from './summary.ts';
 
 /** The voters that must be empty before a conversion. */
 export type ConversionNeeds =
@@ -28,7 +28,7 @@ export interface ConversionFacts {
 export function planConversion(
   { serverId, clusterId: own, listed, needs, isRelative }: ConversionFacts,
   probes: readonly PollResult<ProbeReply>[],
-  notes: readonly PollResult<BootstrapNote>[],
+  summaries: readonly PollResult<BootstrapSummary>[],
 ): { readonly kind: 'convert' | 'wait' | 'refuse'; readonly missing: readonly number[] } {
   const replies = needs === 'all-voters' ? answering(probes) : latest(probes);
   const heard = replies.filter(({ reply }) => !isRelative(reply.clusterId ?? own));
@@ -43,7 +43,7 @@ export function planConversion(
     return { kind: areAllEmpty ? 'convert' : 'wait', missing };
   }
   const isNew = (id: number): boolean =>
-    latest(notes).some((one) => one.serverId === id && !one.reply.ranStandalone);
+    latest(summaries).some((one) => one.serverId === id && !one.reply.ranStandalone);
   const counting = heard.filter(
     (one) => needs === 'quorum' || one.reply.clusterId !== null || isNew(one.serverId),
   );

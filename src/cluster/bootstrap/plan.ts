@@ -4,7 +4,7 @@ import type { Timeouts } from '../../config/timeouts.ts';
 import type { QuorumSpec } from '../../paxos/quorum.ts';
 import { isBound } from '../../state/membership.ts';
 import { COMPARE_COPIES, MOVE_AWAY } from '../../storage/advice.ts';
-import type { LineageNote } from '../lineage/summary.ts';
+import type { LineageSummary } from '../lineage/summary.ts';
 import {
   type AnsweredPoll,
   answering,
@@ -25,7 +25,7 @@ import {
 } from './creation.ts';
 import { orderedStartAdvice } from './ordered-start.ts';
 import { chooseSeed, epochAfter, type Seed } from './seeds.ts';
-import type { BootstrapNote, ReportedEnsemble } from './summary.ts';
+import type { BootstrapSummary, ReportedEnsemble } from './summary.ts';
 import { lineDifferences, type OwnText, sameBootstrapText } from './texts.ts';
 
 /** Servers that are started together, or a replacement, take less. */
@@ -62,7 +62,7 @@ export interface JoinFacts extends EmptyServer {
   /** Peers that have reached this server at the address that their files have for its id. */
   readonly askedBy: ReadonlySet<number>;
   /** From the listed addresses, once a peer has reported an ensemble. */
-  readonly lineages: readonly PollResult<LineageNote>[];
+  readonly lineages: readonly PollResult<LineageSummary>[];
 }
 
 /** It creates the ensemble with these voters, itself included. */
@@ -101,32 +101,37 @@ export type JoinPlan =
   | BootstrapWait
   | { readonly kind: 'refuse'; readonly reason: string };
 
-type Notes = readonly PollResult<BootstrapNote>[];
+type Summaries = readonly PollResult<BootstrapSummary>[];
 
 const FOR_PEERS: BootstrapWait = { kind: 'wait', reason: 'peers' };
 
 /** Whether a server without an ensemble creates one, joins one, waits or gives up. Pure. */
 export function planJoin(
   facts: JoinFacts,
-  notes: Notes,
+  summaries: Summaries,
   archive: CreationArchiveFacts | null,
 ): JoinPlan {
-  const ensembles = latest(notes).flatMap(
+  const ensembles = latest(summaries).flatMap(
     ({ serverId: from, reply: { ensemble } }): JoinDecision[] =>
       ensemble === null ? [] : [{ kind: 'enter', ensemble, from }],
   );
-  if (ensembles.length > 0) return planChoice(facts, notes, ensembles);
+  if (ensembles.length > 0) return planChoice(facts, summaries, ensembles);
   if (facts.contactAgeMs < facts.timeouts.contactMs) return FOR_PEERS;
-  if (facts.waitedMs < facts.timeouts.startGraceMs && awaitedIn(notes).length > 0) return FOR_PEERS;
+  if (facts.waitedMs < facts.timeouts.startGraceMs && awaitedIn(summaries).length > 0)
+    return FOR_PEERS;
   // An observer may have the only remaining data, so one that runs or is starting must answer.
-  if (unheard(notes).some((id) => !isAbsent(notes, id))) return FOR_PEERS;
-  return planCreation(facts, notes, archive);
+  if (unheard(summaries).some((id) => !isAbsent(summaries, id))) return FOR_PEERS;
+  return planCreation(facts, summaries, archive);
 }
 
-function planChoice(facts: JoinFacts, notes: Notes, ensembles: readonly JoinDecision[]): JoinPlan {
+function planChoice(
+  facts: JoinFacts,
+  summaries: Summaries,
+  ensembles: readonly JoinDecision[],
+): JoinPlan {
   const { serverId, identity, lineages, voterSpec } = facts;
   const voters = voterSpec.voters.map(({ id }) => id).filter((id) => id !== serverId);
-  const listed = notes.filter((one) => serverIdsOf(lineages).includes(one.serverId));
+  const listed = summaries.filter((one) => serverIdsOf(lineages).includes(one.serverId));
   const { members, hasQuorum, servers } = chooseEnsemble(voters, listed, lineages, facts.timeouts);
   if (members === null) return { kind: 'wait', reason: 'ensembles', servers };
   const chosen = ensembles.filter(({ from }) => members.includes(from));
@@ -139,18 +144,18 @@ function planChoice(facts: JoinFacts, notes: Notes, ensembles: readonly JoinDeci
   const isMember = newest.ensemble.members.some((one) => sameBytes(one.identity, identity));
   // A silent address may be another ensemble's.
   const isEarly = facts.ensembleAgeMs < facts.timeouts.startCheckMs;
-  // Even a quorum's notes may be a clone's.
+  // Even a quorum's summaries may be a clone's.
   const isOpen = lineages.some(
     (one) => one.state === 'unasked' && (!hasQuorum || members.includes(one.serverId)),
   );
-  if (!isMember && ((isOpen && isEarly) || awaitsLineage(facts, notes))) return FOR_PEERS;
-  return planEntrance(facts, newest, unheard(notes).length > 0);
+  if (!isMember && ((isOpen && isEarly) || awaitsLineage(facts, summaries))) return FOR_PEERS;
+  return planEntrance(facts, newest, unheard(summaries).length > 0);
 }
 
 /** A peer that has been silent since the start is not waited for again once an ensemble appears. */
-function awaitsLineage(facts: JoinFacts, notes: Notes): boolean {
+function awaitsLineage(facts: JoinFacts, summaries: Summaries): boolean {
   const { lineages, waitedMs, ensembleAgeMs, timeouts } = facts;
-  const silent = awaitedIn(notes);
+  const silent = awaitedIn(summaries);
   return awaitedIn(lineages).some(
     (id) => (silent.includes(id) ? waitedMs : ensembleAgeMs) < timeouts.startGraceMs,
   );
@@ -194,13 +199,13 @@ function planEntrance(facts: JoinFacts, joinDecision: JoinDecision, hasUnheard: 
 /** Only the creator acts. The other servers wait for its ensemble, and join it. */
 function planCreation(
   facts: JoinFacts,
-  notes: Notes,
+  summaries: Summaries,
   archive: CreationArchiveFacts | null,
 ): JoinPlan {
   const { serverId, identity, seed, voterSpec, waitedMs, timeouts } = facts;
   const voters = voterSpec.voters.map(({ id }) => id);
-  const heard = latest(notes);
-  // An older note may be outdated. That of a far peer must last until its next one can arrive.
+  const heard = latest(summaries);
+  // An older summary may be outdated. That of a far peer must last until its next one can arrive.
   const fresh = heard.filter(
     ({ state, ageMs, tookMs }) =>
       ageMs <= timeouts.question.normalMs + (state === 'reply' ? tookMs : 0),
@@ -224,16 +229,16 @@ function planCreation(
     if (!areAllPresent) return FOR_PEERS;
     const choice = chooseSeed(seeds, voterSpec);
     if (typeof choice === 'string') return { kind: 'wait', reason: 'seeds', detail: choice };
-    if (choice !== serverId || leastCommitment(facts, notes) < Commitment.committed)
+    if (choice !== serverId || leastCommitment(facts, summaries) < Commitment.committed)
       return { kind: 'wait', reason: 'commitment' };
     if (seed?.kind !== 'restore') return creation;
     const epoch = epochAfter(creation.seeds);
     return archiveWait({ origin: 'restore', isCreator: true, epoch }, archive, present) ?? creation;
   }
-  // A far peer's note may be outdated before its next one arrives.
-  const running = serverIdsOf([...fresh, ...answering(notes)]);
-  const isGone = (id: number): boolean => isAbsent(notes, id) && !running.includes(id);
-  const unreachable = new Set(serverIdsOf(notes).filter(isGone));
+  // A far peer's summary may be outdated before its next one arrives.
+  const running = serverIdsOf([...fresh, ...answering(summaries)]);
+  const isGone = (id: number): boolean => isAbsent(summaries, id) && !running.includes(id);
+  const unreachable = new Set(serverIdsOf(summaries).filter(isGone));
   const view = { serverId, voters, empty: new Set(identities.keys()), unreachable, waitedMs };
   const uncounted = serverIdsOf(present.filter(({ reply }) => reply.ranStandalone));
   if (facts.ranStandalone) uncounted.push(serverId);
@@ -256,7 +261,10 @@ function planCreation(
  * Another address for this id is a port mapping only if it leads here. Otherwise this server has a
  * wrong myid, and would take the place of the one that is there.
  */
-function hasSameLines(facts: JoinFacts, { serverId, reply }: AnsweredPoll<BootstrapNote>): boolean {
+function hasSameLines(
+  facts: JoinFacts,
+  { serverId, reply }: AnsweredPoll<BootstrapSummary>,
+): boolean {
   return sameBootstrapText(reply.text, facts.text, ownersOf(facts, serverId));
 }
 
@@ -267,7 +275,7 @@ function ownersOf({ askedBy, serverId }: JoinFacts, peer: number): number[] {
 function archiveWait(
   request: ArchiveRequest,
   archive: CreationArchiveFacts | null,
-  peers: readonly AnsweredPoll<BootstrapNote>[],
+  peers: readonly AnsweredPoll<BootstrapSummary>[],
 ): BootstrapWait | null {
   const { origin, isCreator } = request;
   if (archive !== null && archive.cleared?.origin !== origin)
@@ -292,25 +300,25 @@ export interface BootstrapObstacle {
 export function obstacleOf(
   { reason, servers = [] }: BootstrapWait,
   facts: JoinFacts,
-  notes: Notes,
+  summaries: Summaries,
   ownArchive: () => ArchiveView = () => [],
 ): BootstrapObstacle | null {
   if (reason === 'ensembles') return { code: 'several-ensembles', servers };
   if (facts.waitedMs < LASTING_MS || reason === 'archive') return null;
   if (reason === 'admission') return { code: 'awaiting-admission', servers };
-  const ready = serverIdsOf(answering(notes).filter((one) => hasSameLines(facts, one)));
-  const missing = serverIdsOf(notes).filter((id) => !ready.includes(id));
-  const causes = serverIdsOf(notes).flatMap((id) => causeAt(id, facts, notes) ?? []);
+  const ready = serverIdsOf(answering(summaries).filter((one) => hasSameLines(facts, one)));
+  const missing = serverIdsOf(summaries).filter((id) => !ready.includes(id));
+  const causes = serverIdsOf(summaries).flatMap((id) => causeAt(id, facts, summaries) ?? []);
   const detail = causes.slice(0, CAUSES_NAMED_MAX).join('; ');
-  const advice = orderedStartAdvice(facts, notes, ready, ownArchive);
+  const advice = orderedStartAdvice(facts, summaries, ready, ownArchive);
   const blocked = { servers: [...servers, ...missing], detail, ...(advice && { advice }) };
   return { code: 'bootstrap-blocked', ...blocked };
 }
 
 /** The line in which a peer differs, or the direction in which no connection succeeds. */
-function causeAt(id: number, facts: JoinFacts, notes: Notes): string | undefined {
+function causeAt(id: number, facts: JoinFacts, summaries: Summaries): string | undefined {
   const name = `server ${id}`;
-  const own = notes.filter(({ serverId }) => serverId === id);
+  const own = summaries.filter(({ serverId }) => serverId === id);
   const [answer] = answering(own);
   if (answer !== undefined) {
     const [line] = lineDifferences(facts.text, answer.reply.text, ownersOf(facts, id), name);
@@ -324,19 +332,24 @@ function causeAt(id: number, facts: JoinFacts, notes: Notes): string | undefined
 }
 
 /** Of all voters, this one included. */
-export function leastCommitment({ commitment, voterSpec }: JoinFacts, notes: Notes): number {
-  const voters = latest(notes).filter((one) => voterSpec.voters.some((v) => v.id === one.serverId));
+export function leastCommitment(
+  { commitment, voterSpec }: JoinFacts,
+  summaries: Summaries,
+): number {
+  const voters = latest(summaries).filter((one) =>
+    voterSpec.voters.some((v) => v.id === one.serverId),
+  );
   return Math.min(commitment, ...voters.map((one) => one.reply.commitment ?? Commitment.committed));
 }
 
-export function unheard(notes: Notes): number[] {
-  const heard = serverIdsOf(latest(notes));
-  return serverIdsOf(notes).filter((id) => !heard.includes(id));
+export function unheard(summaries: Summaries): number[] {
+  const heard = serverIdsOf(latest(summaries));
+  return serverIdsOf(summaries).filter((id) => !heard.includes(id));
 }
 
 /** Waits for all addresses: a dead one may fail sooner than the server answers at another. */
-export function isAbsent(notes: Notes, id: number): boolean {
-  return notes.every(
+export function isAbsent(summaries: Summaries, id: number): boolean {
+  return summaries.every(
     ({ serverId, state, refusal }) =>
       serverId !== id || (state !== 'unasked' && (state !== 'refused' || refusal !== NOT_READY)),
   );

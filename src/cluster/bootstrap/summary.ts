@@ -14,7 +14,7 @@ import { type ArchiveView, decodeArchiveView, encodeArchiveView } from './archiv
 import { Commitment } from './commitment.ts';
 import { decodeSeed, encodeSeed, type Seed } from './seeds.ts';
 
-/** No seed starts with this bit, so version 0.1.0 cannot read such a note, and waits. */
+/** No seed starts with this bit, so version 0.1.0 cannot read such a summary, and waits. */
 const UNCOMMITTED = 0x80;
 /** Has that bit too. It is sent only if the archive is unread or has data. */
 const ARCHIVE = 0xa0;
@@ -29,7 +29,7 @@ export interface KnownMember {
 }
 
 /** A server's reply to a peer that bootstraps. */
-export interface BootstrapNote {
+export interface BootstrapSummary {
   readonly identity: Uint8Array;
   /** Its server lines, groups, weights and quorum sizes. */
   readonly text: string;
@@ -59,17 +59,17 @@ export interface ReportedEnsemble {
   readonly handoff?: Uint8Array | null;
 }
 
-/** Answers each request with the current `note`. If that is null, the peer must ask again. */
+/** Answers each request with the current `summary`. If that is null, the peer must ask again. */
 export function serveBootstrap(
   listener: PeerListener,
-  note: () => BootstrapNote | null,
+  summary: () => BootstrapSummary | null,
   onNonMember: (hello: Hello) => void,
 ): void {
   listener.serve(Purpose.bootstrap, (hello, frames) => {
     onNonMember(hello);
-    const reply = note();
+    const reply = summary();
     if (reply === null) return NOT_READY;
-    encodeNote(frames.begin(FrameType.bootstrap), reply);
+    encodeSummary(frames.begin(FrameType.bootstrap), reply);
     frames.end();
     return null;
   });
@@ -77,29 +77,29 @@ export function serveBootstrap(
 
 /**
  * ```
- * note := identity:16 text:ustring isThere:bool
+ * summary := identity:16 text:ustring isThere:bool
  *         [clusterId:16 creatorId:i32 members:i32 (id:i32 identity:16 isVoter:bool)* genesis:buffer
  *          configuration [handoff:buffer]]
  *         [0xa0:u8 archive] [0xa1:u8 | [0x80+commitment:u8] seed]  (only without an ensemble)
  * ```
  */
-function encodeNote(writer: Writer, note: BootstrapNote): void {
-  writer.raw(note.identity);
-  writer.ustring(note.text);
-  writer.bool(note.ensemble !== null);
-  if (note.ensemble === null) {
-    const { seed, commitment = Commitment.committed, archive = [] } = note;
+function encodeSummary(writer: Writer, summary: BootstrapSummary): void {
+  writer.raw(summary.identity);
+  writer.ustring(summary.text);
+  writer.bool(summary.ensemble !== null);
+  if (summary.ensemble === null) {
+    const { seed, commitment = Commitment.committed, archive = [] } = summary;
     if (archive === 'unread' || archive.length > 0) {
       writer.u8(ARCHIVE);
       encodeArchiveView(writer, archive);
     }
-    if (seed === undefined && note.ranStandalone) writer.u8(RAN_STANDALONE);
+    if (seed === undefined && summary.ranStandalone) writer.u8(RAN_STANDALONE);
     if (seed === undefined) return;
     if (commitment !== Commitment.committed) writer.u8(UNCOMMITTED + commitment);
     encodeSeed(writer, seed);
     return;
   }
-  const { clusterId, creatorId, members, genesis, configuration, handoff } = note.ensemble;
+  const { clusterId, creatorId, members, genesis, configuration, handoff } = summary.ensemble;
   writer.raw(clusterId);
   writer.i32(creatorId);
   putList(writer, members, ({ serverId, identity, isVoter }) => {
@@ -112,13 +112,15 @@ function encodeNote(writer: Writer, note: BootstrapNote): void {
   if (handoff != null) writer.buffer(handoff);
 }
 
-function decodeArchive(reader: Reader): Pick<BootstrapNote, 'archive'> {
+function decodeArchive(reader: Reader): Pick<BootstrapSummary, 'archive'> {
   if (reader.remaining === 0 || reader.view.getUint8(reader.at) !== ARCHIVE) return {};
   reader.skip(1);
   return { archive: decodeArchiveView(reader) };
 }
 
-function decodeOffer(reader: Reader): Pick<BootstrapNote, 'seed' | 'commitment' | 'ranStandalone'> {
+function decodeOffer(
+  reader: Reader,
+): Pick<BootstrapSummary, 'seed' | 'commitment' | 'ranStandalone'> {
   if (reader.remaining === 0) return { seed: undefined };
   const first = reader.view.getUint8(reader.at);
   if (first === RAN_STANDALONE) return { seed: undefined, ranStandalone: true };
@@ -130,7 +132,7 @@ function decodeOffer(reader: Reader): Pick<BootstrapNote, 'seed' | 'commitment' 
   return { seed: decodeSeed(reader), commitment };
 }
 
-export function decodeNote(reader: Reader): BootstrapNote {
+export function decodeSummary(reader: Reader): BootstrapSummary {
   const identity = decodeId(reader);
   const text = reader.ustring() ?? '';
   if (!reader.bool())

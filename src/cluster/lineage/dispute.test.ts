@@ -9,7 +9,7 @@ import type { WriteEvidence } from './divergent-write-search.ts';
 import { whyToGiveWay } from './later-writes.ts';
 import { planRejoining } from './rejoining.ts';
 import { writesSinceSplit } from './side-writes.ts';
-import type { LineageNote } from './summary.ts';
+import type { LineageSummary } from './summary.ts';
 
 const anchor = (slot: number) => ({ slot, hash: new Uint8Array(32).fill(slot) });
 const OLD = new Uint8Array(16).fill(1);
@@ -62,7 +62,7 @@ describe('a dispute', () => {
     expect(sent(dispute)).toEqual(dispute);
   });
 
-  it('omits lines that would not fit into a note', () => {
+  it('omits lines that would not fit into a summary', () => {
     expect(sent(disputeOf(Array.from({ length: 1_000 }, (_, id) => id))).lines).toEqual([]);
   });
 });
@@ -90,15 +90,15 @@ it.each<[string, (Partial<WriteEvidence> | number)[], string]>([
           dispute: disputeOf([], { writes: { ...CLEAN, ...one } }),
         },
   );
-  const successor = { ancestors: [RECORD] } as LineageNote;
-  expect(writesSinceSplit(side as LineageNote[], [successor])).toBe(answer);
+  const successor = { ancestors: [RECORD] } as LineageSummary;
+  expect(writesSinceSplit(side as LineageSummary[], [successor])).toBe(answer);
 });
 
 it('client writes are unknown beside an unread log that no leader has decided', () => {
-  const note = { clusterId: OLD, ancestors: [], hasLeader: false, details: { zxid: 100 } };
-  const side = [note, { ...note, dispute: disputeOf([], { writes: CLEAN }) }];
-  const successor = { ancestors: [RECORD] } as LineageNote;
-  expect(writesSinceSplit(side as unknown as LineageNote[], [successor])).toBe('unknown');
+  const summary = { clusterId: OLD, ancestors: [], hasLeader: false, details: { zxid: 100 } };
+  const side = [summary, { ...summary, dispute: disputeOf([], { writes: CLEAN }) }];
+  const successor = { ancestors: [RECORD] } as LineageSummary;
+  expect(writesSinceSplit(side as unknown as LineageSummary[], [successor])).toBe('unknown');
 });
 
 describe('rejoining', () => {
@@ -109,7 +109,7 @@ describe('rejoining', () => {
     return {
       serverId,
       address: { host: `s${serverId}`, port: 2888 },
-      reply: reply as LineageNote,
+      reply: reply as LineageSummary,
       listsKept: false,
       isListedByKept: false,
     };

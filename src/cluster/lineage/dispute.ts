@@ -4,7 +4,7 @@ import { parseServerLine, printServerLine, type ServerLine } from '../../protoco
 import { putList, takeList } from '../transport/fields.ts';
 import type { WriteEvidence } from './divergent-write-search.ts';
 
-/** A note must fit into the first frame of a connection. A longer list of lines is left out. */
+/** A summary must fit into the first frame of a connection. A longer list of lines is left out. */
 const LINES_LENGTH_MAX = 12_000;
 
 export interface NumberedLine extends ServerLine {
@@ -19,7 +19,7 @@ export interface JoinSettings {
   readonly appliesLines: boolean;
 }
 
-/** What a server adds to its note while it knows of another ensemble, for `quoll resolve`. */
+/** What a server adds to its summary while it knows of another ensemble, for `quoll resolve`. */
 export interface Dispute extends JoinSettings {
   /** The server lines that describe its ensemble. */
   readonly lines: readonly NumberedLine[];

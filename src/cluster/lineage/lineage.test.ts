@@ -10,7 +10,7 @@ import {
   withDetails,
 } from './ancestor.ts';
 import { type PeerAnswer, planRecovery } from './recovery-plan.ts';
-import { type LineageNote, type LiveStatus, putNote, takeNote } from './summary.ts';
+import { type LineageSummary, type LiveStatus, putSummary, takeSummary } from './summary.ts';
 
 const id = (byte: number) => new Uint8Array(16).fill(byte);
 const at = (slot: number, round = 1) => ({
@@ -25,7 +25,7 @@ const ancestor = (byte: number, hasFormed = true): Ancestor => ({
   position: at(9),
   hasFormed,
 });
-const NOTE: LineageNote = {
+const SUMMARY: LineageSummary = {
   serverId: 1,
   clusterId: id(1),
   listed: [1, 2, 3],
@@ -72,7 +72,7 @@ describe('ancestors', () => {
   });
 });
 
-describe('a note', () => {
+describe('a summary', () => {
   const details = {
     used: NEVER_USED,
     isAtHome: true,
@@ -94,21 +94,21 @@ describe('a note', () => {
     releases: [3],
   };
 
-  it.each<[string, Partial<LineageNote>]>([
+  it.each<[string, Partial<LineageSummary>]>([
     ['0.2.0', { isCorrupt: true, ancestors: [{ ...ancestor(2), position: null }] }],
     ['0.3.0', { hasLeader: true, details, ancestors }],
     ['this version', { isRecovering: true, details, ancestors, live }],
   ])('with the fields of %s survives the wire', (_, fields) => {
     const writer = new Writer();
-    putNote(writer, { ...NOTE, ...fields });
-    expect(takeNote(new Reader(writer.written()))).toEqual({ ...NOTE, ...fields });
+    putSummary(writer, { ...SUMMARY, ...fields });
+    expect(takeSummary(new Reader(writer.written()))).toEqual({ ...SUMMARY, ...fields });
   });
 });
 
 describe('recovering server 1', () => {
-  const plan = (voters: number, second: Partial<LineageNote> | PeerAnswer['answer']) => {
-    const answer = typeof second === 'string' ? second : { ...NOTE, serverId: 2, ...second };
-    return planRecovery(NOTE, [{ serverId: 2, answer }], {
+  const plan = (voters: number, second: Partial<LineageSummary> | PeerAnswer['answer']) => {
+    const answer = typeof second === 'string' ? second : { ...SUMMARY, serverId: 2, ...second };
+    return planRecovery(SUMMARY, [{ serverId: 2, answer }], {
       voters: Array.from({ length: voters }, (_, i) => ({ id: i + 1, weight: 1, group: 0 })),
       electionSize: 0,
       writeSize: 0,

@@ -1,7 +1,7 @@
 import type { Ancestor } from './ancestor.ts';
 import type { Relation } from './relatives.ts';
 import type { Neighbor } from './service-plan.ts';
-import type { LineageDetails, LineageNote, LiveStatus, Rival } from './summary.ts';
+import type { LineageDetails, LineageSummary, LiveStatus, Rival } from './summary.ts';
 
 export const id = (byte: number) => new Uint8Array(16).fill(byte);
 export const OWN = id(5);
@@ -15,10 +15,10 @@ export const rival = (clusterId: Uint8Array, isFirstHand = true): Rival => ({
 });
 
 export type Change = Partial<
-  Neighbor & LineageNote & LiveStatus & LineageDetails & Pick<Ancestor, 'hasFormed'>
+  Neighbor & LineageSummary & LiveStatus & LineageDetails & Pick<Ancestor, 'hasFormed'>
 >;
 
-export function noteOf(clusterId: Uint8Array, change: Change): LineageNote {
+export function summaryOf(clusterId: Uint8Array, change: Change): LineageSummary {
   const { hasLeader = false, hasFormed = true, rank = 1, hasQuorum = true } = change;
   const live = {
     leaderlessMs: hasLeader ? 0 : Infinity,
@@ -35,12 +35,12 @@ export function noteOf(clusterId: Uint8Array, change: Change): LineageNote {
     details: { rank, hasQuorum },
     live,
     ...change,
-  } as LineageNote;
+  } as LineageSummary;
 }
 
 /** An answer that has just arrived from a listed address, from an ensemble that names this one. */
 export function answer(relation: Relation, change: Change = {}): Neighbor {
-  const reply = noteOf(relation === 'member' ? OWN : OTHER, change);
+  const reply = summaryOf(relation === 'member' ? OWN : OTHER, change);
   const contact = { isListed: true, isNamed: true, isInContact: true, hasDialled: true };
   return {
     serverId: 2,

@@ -2,7 +2,7 @@ import { sameBytes } from '../../base/bytes.ts';
 import { type QuorumSpec, Quorums } from '../../paxos/quorum.ts';
 import { findAncestor } from './ancestor.ts';
 import { comparePositions, type ReplicaPosition } from './position.ts';
-import type { LineageNote } from './summary.ts';
+import type { LineageSummary } from './summary.ts';
 
 export type SurvivorState =
   | 'intact'
@@ -32,10 +32,10 @@ export interface Survivor {
   readonly position: ReplicaPosition | null;
 }
 
-/** What a server answered; `refused` if it runs but gave no note. */
+/** What a server answered; `refused` if it runs but gave no summary. */
 export interface PeerAnswer {
   readonly serverId: number;
-  readonly answer: LineageNote | 'refused' | 'rejecting' | 'handshake-failed' | 'silent';
+  readonly answer: LineageSummary | 'refused' | 'rejecting' | 'handshake-failed' | 'silent';
   /** Whether its history conflicts with this server's; null if the hashes do not tell. */
   readonly conflicts?: boolean | null;
   /** Its volume was last used at other addresses, so its leader is another ensemble's. */
@@ -58,7 +58,7 @@ export interface RecoveryPlan {
  * the operator prefers its history to those that conflict with it.
  */
 export function planRecovery(
-  own: LineageNote,
+  own: LineageSummary,
   peers: readonly PeerAnswer[],
   spec: QuorumSpec,
   isChosen = false,

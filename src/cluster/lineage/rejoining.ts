@@ -2,7 +2,7 @@ import { hasWildcard, withHost } from '../../protocol/server-line.ts';
 import { addressTexts } from '../admission/used-addresses.ts';
 import type { NumberedLine } from './dispute.ts';
 import type { SideMember } from './sides.ts';
-import type { LineageNote } from './summary.ts';
+import type { LineageSummary } from './summary.ts';
 
 /** What becomes of a server that has set its data aside, with the server lines as they are. */
 export type Prospect =
@@ -83,12 +83,12 @@ function prospectOf(kept: readonly SideMember[], loser: Loser): Prospect {
 }
 
 /** The latest edit of the lines has usually added servers. */
-function disputeOf(side: readonly SideMember[]): LineageNote['dispute'] {
+function disputeOf(side: readonly SideMember[]): LineageSummary['dispute'] {
   const disputes = side.flatMap(({ reply }) => reply.dispute ?? []);
   return disputes.toSorted((a, b) => b.lines.length - a.lines.length)[0];
 }
 
-function listsAny({ live }: LineageNote, servers: readonly SideMember[]): boolean {
+function listsAny({ live }: LineageSummary, servers: readonly SideMember[]): boolean {
   const addresses = addressTexts(servers.map(({ address }) => address));
   return addresses.some((address) => live?.addresses.includes(address));
 }

@@ -7,7 +7,7 @@ import {
   type UsedAddresses,
 } from '../admission/used-addresses.ts';
 import { type Ancestor, findAncestor } from './ancestor.ts';
-import { isOfEnsemble, type LineageNote } from './summary.ts';
+import { isOfEnsemble, type LineageSummary } from './summary.ts';
 
 /** What another server's volume is to this server's. */
 export type Relation =
@@ -24,7 +24,7 @@ export type Relation =
   | 'unrelated';
 
 export interface OwnVolume {
-  readonly note: LineageNote;
+  readonly summary: LineageSummary;
   /** The addresses in the files. */
   readonly listed: readonly string[];
   /** The same, with those in a trusted log and those that the volume was used with. */
@@ -34,19 +34,19 @@ export interface OwnVolume {
 /** `isMutual`: this server lists the peer's `address`, and the peer's ensemble lists this one. */
 export function relationOf(
   own: OwnVolume,
-  peer: LineageNote,
+  peer: LineageSummary,
   address: string,
   isMutual: boolean,
 ): Relation {
   if (peer.clusterId === null) return 'empty';
-  const { note, listed, known } = own;
-  const relation = kinshipOf(note, peer);
+  const { summary, listed, known } = own;
+  const relation = kinshipOf(summary, peer);
   if (relation === 'unrelated') return relation;
   if (relation !== 'member') return sharesAddress(own, peer, isMutual) ? relation : 'clone';
   const { current, former } = usedBy(peer);
   if (isForeign(current, [address], known)) return 'clone';
   const isResident = current.some((one) => listed.includes(one));
-  const isGuest = areDisjoint(usedBy(note).current, [...listed, ...current, ...former]);
+  const isGuest = areDisjoint(usedBy(summary).current, [...listed, ...current, ...former]);
   return isResident && isGuest ? 'resident' : relation;
 }
 
@@ -56,21 +56,26 @@ export function relationOf(
  * other text is none: one of the two has reached the other at a listed address, so that address is
  * the other's own, in any spelling, unless its volume has been brought there from elsewhere.
  */
-function sharesAddress({ note, known }: OwnVolume, peer: LineageNote, isMutual: boolean): boolean {
-  const ours = findAncestor(note.ancestors, peer.clusterId)?.addresses ?? [];
-  const theirs = findAncestor(peer.ancestors, note.clusterId)?.addresses ?? [];
+function sharesAddress(
+  { summary, known }: OwnVolume,
+  peer: LineageSummary,
+  isMutual: boolean,
+): boolean {
+  const ours = findAncestor(summary.ancestors, peer.clusterId)?.addresses ?? [];
+  const theirs = findAncestor(peer.ancestors, summary.clusterId)?.addresses ?? [];
   const { current } = usedBy(peer);
   if (!areDisjoint(current, [...known, ...ours])) return true;
   // One stale DNS record may lead to a clone of the ancestor, which has none of its addresses.
-  const isCloneOfAncestor = areDisjoint(ours, current) || areDisjoint(theirs, usedBy(note).current);
+  const isCloneOfAncestor =
+    areDisjoint(ours, current) || areDisjoint(theirs, usedBy(summary).current);
   return peer.details?.isAtHome === true && (isMutual || !isCloneOfAncestor);
 }
 
-function usedBy({ details }: LineageNote): UsedAddresses {
+function usedBy({ details }: LineageSummary): UsedAddresses {
   return details?.used ?? NEVER_USED;
 }
 
-function kinshipOf(own: LineageNote, peer: LineageNote): Relation {
+function kinshipOf(own: LineageSummary, peer: LineageSummary): Relation {
   if (isOfEnsemble(peer, own.clusterId)) return 'member';
   if (findAncestor(peer.ancestors, own.clusterId)) return 'successor';
   if (findAncestor(own.ancestors, peer.clusterId)) return 'ancestor';
@@ -92,12 +97,12 @@ export function siblingRank(
 }
 
 /** Cluster ids break ties, so that exactly one of two siblings is the stronger. */
-export function isStronger(a: LineageNote, b: LineageNote): boolean {
+export function isStronger(a: LineageSummary, b: LineageSummary): boolean {
   const lead = (a.details?.rank ?? 0) - (b.details?.rank ?? 0);
-  const idOf = ({ clusterId }: LineageNote): string => hexOf(clusterId ?? new Uint8Array());
+  const idOf = ({ clusterId }: LineageSummary): string => hexOf(clusterId ?? new Uint8Array());
   return lead === 0 ? idOf(a) > idOf(b) : lead > 0;
 }
 
-export function hasQuorum({ hasLeader, details }: LineageNote): boolean {
+export function hasQuorum({ hasLeader, details }: LineageSummary): boolean {
   return hasLeader || details?.hasQuorum === true;
 }

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { DEFAULT_TIMEOUTS, DEFAULT_TIMING, deriveTimeouts } from '../../config/timeouts.ts';
-import { answer, type Change, id, noteOf, OTHER, OWN, rival } from './neighbors.test-helper.ts';
+import { answer, type Change, id, OTHER, OWN, rival, summaryOf } from './neighbors.test-helper.ts';
 import type { Relation } from './relatives.ts';
 import {
   type LineageFacts,
@@ -26,7 +26,13 @@ function planOf(
       typeof step === 'number'
         ? neighbors.map((one) => ({ ...one, isInContact: false }))
         : [step].flat().map((one) => ({ ...one, contactMs: nowMs }));
-    const facts = { note: noteOf(OWN, own), neighbors, nowMs, conflicts: [], isSoleCreator: false };
+    const facts = {
+      summary: summaryOf(OWN, own),
+      neighbors,
+      nowMs,
+      conflicts: [],
+      isSoleCreator: false,
+    };
     const plan = planService(
       { ...facts, releasedMs: 0, timeouts: DEFAULT_TIMEOUTS, ...more },
       holds,

@@ -2,10 +2,10 @@ import type { Timeouts } from '../../config/timeouts.ts';
 import { type AnsweredPoll, serverIdsOf } from '../peer-poll.ts';
 import { findAncestor } from './ancestor.ts';
 import { hasQuorum, isStronger, type Relation } from './relatives.ts';
-import { isOfEnsemble, type LineageNote, type Rival } from './summary.ts';
+import { isOfEnsemble, type LineageSummary, type Rival } from './summary.ts';
 
-/** The latest note from an address, which may have fallen silent since. */
-export interface Neighbor extends AnsweredPoll<LineageNote> {
+/** The latest summary from an address, which may have fallen silent since. */
+export interface Neighbor extends AnsweredPoll<LineageSummary> {
   /** The address, as `host:port`. */
   readonly text: string;
   readonly relation: Relation;
@@ -23,7 +23,7 @@ export interface Neighbor extends AnsweredPoll<LineageNote> {
 }
 
 export interface LineageFacts {
-  readonly note: LineageNote;
+  readonly summary: LineageSummary;
   readonly neighbors: readonly Neighbor[];
   readonly nowMs: number;
   readonly timeouts: Timeouts;
@@ -80,7 +80,7 @@ export function planService(facts: LineageFacts, before: readonly ServiceHold[])
     const isFresh = cause !== 'stays' && one.isInContact && one.contactMs > facts.releasedMs;
     const hold = isFresh ? { ...cause, source: one.text, contactMs: one.contactMs } : held;
     if (hold === undefined || hold.contactMs <= facts.releasedMs) return [];
-    return hold.isNamed || facts.nowMs - hold.contactMs < facts.timeouts.noteAgeMs ? [hold] : [];
+    return hold.isNamed || facts.nowMs - hold.contactMs < facts.timeouts.summaryAgeMs ? [hold] : [];
   });
   const conflict = conflictOf(facts, holds);
   const misplaced = misplacedOf(facts, holds);
@@ -102,30 +102,33 @@ function causeOf(
   const stays = held !== undefined && isOfEnsemble(held, clusterId) ? 'stays' : 'ends';
   const heldBy = reply.live?.heldBy ?? [];
   // Two ensembles that wait for each other would both be down.
-  if (heldBy.some((rival) => isOfEnsemble(rival, facts.note.clusterId))) return 'ends';
+  if (heldBy.some((rival) => isOfEnsemble(rival, facts.summary.clusterId))) return 'ends';
   if (by === 'ancestor') return hasLeader ? begins : stays;
   if (by === 'sibling')
-    return hasLeader && (stays === 'stays' || isStronger(reply, facts.note)) ? begins : stays;
+    return hasLeader && (stays === 'stays' || isStronger(reply, facts.summary)) ? begins : stays;
   if (by === 'successor') return replaces(facts, one) && isLeaderless(facts) ? begins : 'ends';
   if (by === 'unrelated')
     return facts.isSoleCreator && one.hasDialled && hasQuorum(reply) ? begins : stays;
   const rival = heldBy.find(({ isFirstHand }) => isFirstHand);
   if (by !== 'member' || !one.isListed || rival === undefined) return 'ends';
-  const isAncestor = findAncestor(facts.note.ancestors, rival.clusterId) !== undefined;
+  const isAncestor = findAncestor(facts.summary.ancestors, rival.clusterId) !== undefined;
   return { ...rival, by: isAncestor ? 'ancestor' : 'sibling', isFirstHand: false };
 }
 
 /** A successor counts once it has formed. `quoll recover` may need the other survivors for that. */
-function replaces({ note }: LineageFacts, { relation, isListed, reply }: Neighbor): boolean {
+function replaces({ summary }: LineageFacts, { relation, isListed, reply }: Neighbor): boolean {
   if (relation !== 'successor' || !isListed) return false;
-  const hasFormed = findAncestor(reply.ancestors, note.clusterId)?.hasFormed === true;
-  return hasFormed || (reply.isRecovering && !note.hasLeader);
+  const hasFormed = findAncestor(reply.ancestors, summary.clusterId)?.hasFormed === true;
+  return hasFormed || (reply.isRecovering && !summary.hasLeader);
 }
 
-function isLeaderless({ note, neighbors, timeouts }: LineageFacts): boolean {
+function isLeaderless({ summary, neighbors, timeouts }: LineageFacts): boolean {
   const members = neighbors.filter((one) => one.relation === 'member' && one.isListed);
-  const notes = [note, ...members.filter((one) => one.isInContact).map(({ reply }) => reply)];
-  const sinceMs = notes.map((one) => one.live?.leaderlessMs ?? (one.hasLeader ? 0 : Infinity));
+  const summaries = [
+    summary,
+    ...members.filter((one) => one.isInContact).map(({ reply }) => reply),
+  ];
+  const sinceMs = summaries.map((one) => one.live?.leaderlessMs ?? (one.hasLeader ? 0 : Infinity));
   return Math.min(...sinceMs) >= timeouts.abandonedMs;
 }
 
@@ -163,9 +166,9 @@ function conflictOf(
 }
 
 function misplacedOf(facts: LineageFacts, holds: readonly ServiceHold[]): LineageFinding | null {
-  const { note, neighbors, conflicts, isSoleCreator } = facts;
+  const { summary, neighbors, conflicts, isSoleCreator } = facts;
   const residents = neighbors.filter((one) => one.isListed && one.relation === 'resident');
-  if (residents.length > 0 && !note.hasLeader) return findingOf('foreign-volume', residents);
+  if (residents.length > 0 && !summary.hasLeader) return findingOf('foreign-volume', residents);
   const isForeign = ({ relation, serverId, isListed, hasDialled }: Neighbor): boolean =>
     isListed
       ? relation === 'clone' || relation === 'unrelated' || conflicts.includes(serverId)

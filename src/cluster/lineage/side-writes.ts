@@ -2,19 +2,19 @@ import { sameBytes } from '../../base/bytes.ts';
 import { type Ancestor, findAncestor } from './ancestor.ts';
 import { OWN_START, type WriteEvidence } from './divergent-write-search.ts';
 import { comparePositions } from './position.ts';
-import { isOfEnsemble, type LineageNote } from './summary.ts';
+import { isOfEnsemble, type LineageSummary } from './summary.ts';
 
 /** Whether a side has client writes since the split. Only `unknown` needs no proof. */
 export type WritesAnswer = 'yes' | 'no' | 'unknown';
 
 /** The end of the longest log of a side. Its answer must cover the entries up to there. */
-export function tailOf(side: readonly LineageNote[]): number {
+export function tailOf(side: readonly LineageSummary[]): number {
   return Math.max(0, ...side.map(({ dispute }) => dispute?.writes?.tailSlot ?? 0));
 }
 
 /** True while a server of the side may still report more about the entries up to `dueSlot`. */
-export function isSearching(side: readonly LineageNote[], dueSlot: number): boolean {
-  const isPending = ({ dispute }: LineageNote): boolean =>
+export function isSearching(side: readonly LineageSummary[], dueSlot: number): boolean {
+  const isPending = ({ dispute }: LineageSummary): boolean =>
     dispute !== undefined &&
     (dispute.writes === null ||
       dispute.writes.checkedSlot < Math.min(dueSlot, dispute.writes.tailSlot));
@@ -23,8 +23,8 @@ export function isSearching(side: readonly LineageNote[], dueSlot: number): bool
 
 /** Combines what the servers of one side have found in their logs, which may be trimmed. Pure. */
 export function writesSinceSplit(
-  side: readonly LineageNote[],
-  rivals: readonly LineageNote[],
+  side: readonly LineageSummary[],
+  rivals: readonly LineageSummary[],
   dueSlot: number = tailOf(side),
 ): WritesAnswer {
   const answers = new Set(rivals.map((rival) => writesAgainst(side, rival, dueSlot)));
@@ -33,8 +33,8 @@ export function writesSinceSplit(
 }
 
 function writesAgainst(
-  side: readonly LineageNote[],
-  rival: LineageNote,
+  side: readonly LineageSummary[],
+  rival: LineageSummary,
   dueSlot: number,
 ): WritesAnswer {
   const record = findAncestor(rival.ancestors, side[0]?.clusterId ?? null);
@@ -42,9 +42,9 @@ function writesAgainst(
   const witnesses = side.filter(({ dispute }) => dispute?.writes?.splitSlot === splitSlot);
   const evidence = witnesses.flatMap(({ dispute }) => dispute?.writes ?? []);
   if (evidence.some(({ hasWrite }) => hasWrite)) return 'yes';
-  const zxidOf = ({ details }: LineageNote): number => details?.zxid ?? Infinity;
+  const zxidOf = ({ details }: LineageSummary): number => details?.zxid ?? Infinity;
   // Without a leader, a log may end in acknowledged writes that its zxid does not show.
-  const isCovered = (one: LineageNote): boolean =>
+  const isCovered = (one: LineageSummary): boolean =>
     witnesses.includes(one) ||
     (one.hasLeader && witnesses.some((witness) => zxidOf(witness) >= zxidOf(one)));
   const parent = side.flatMap(({ ancestors }) => ancestors)[0];
@@ -65,7 +65,7 @@ function cleanUpTo(evidence: readonly WriteEvidence[]): number {
  * True if the data with which an ensemble began has nothing that its rival lacks. A sibling may
  * have been made from an earlier point, and a grandparent lacks the writes of the parent.
  */
-function beganWithin(parent: Ancestor | undefined, rival: LineageNote): boolean {
+function beganWithin(parent: Ancestor | undefined, rival: LineageSummary): boolean {
   if (parent === undefined || isOfEnsemble(rival, parent.clusterId)) return true;
   const theirs = findAncestor(rival.ancestors, parent.clusterId);
   if (theirs === undefined) return false;

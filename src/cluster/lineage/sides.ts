@@ -1,7 +1,7 @@
 import { type AnsweredPoll, serverIdsOf } from '../peer-poll.ts';
 import { hasQuorum } from './relatives.ts';
 import type { WritesAnswer } from './side-writes.ts';
-import type { LineageNote } from './summary.ts';
+import type { LineageSummary } from './summary.ts';
 
 /** One of the histories between which an operator chooses. */
 export interface ConflictSide {
@@ -18,7 +18,7 @@ export interface ConflictSide {
   readonly writesSinceSplit?: WritesAnswer;
 }
 
-export type SideMember = Pick<AnsweredPoll<LineageNote>, 'serverId' | 'address' | 'reply'>;
+export type SideMember = Pick<AnsweredPoll<LineageSummary>, 'serverId' | 'address' | 'reply'>;
 
 export function sideOf(name: string, members: readonly SideMember[]): ConflictSide {
   const details = members.flatMap(({ reply }) => reply.details ?? []);

@@ -49,7 +49,7 @@ function checkHold(
 function hasCause(facts: StepFacts, one: Neighbor): boolean {
   const { relation, reply, isListed } = one;
   if (relation === 'ancestor') return reply.hasLeader;
-  if (relation === 'sibling') return reply.hasLeader && isStronger(reply, facts.note);
+  if (relation === 'sibling') return reply.hasLeader && isStronger(reply, facts.summary);
   if (relation === 'member') return isListed && !!reply.live?.heldBy.some((by) => by.isFirstHand);
   if (relation === 'successor') return isListed && hasFormed(facts, one) && isAbandoned(facts);
   return relation === 'unrelated' && facts.isSoleCreator && one.hasDialled && hasQuorum(reply);
@@ -86,25 +86,28 @@ function checkAction(facts: StepFacts, action: LineageAction): void {
   }
 }
 
-function canHold({ note }: StepFacts, { reply }: Neighbor): boolean {
-  const isHeldByUs = reply.live?.heldBy.some((rival) => isOfEnsemble(rival, note.clusterId));
+function canHold({ summary }: StepFacts, { reply }: Neighbor): boolean {
+  const isHeldByUs = reply.live?.heldBy.some((rival) => isOfEnsemble(rival, summary.clusterId));
   return reply.clusterId !== null && !isHeldByUs;
 }
 
 function isRecent({ nowMs, timeouts }: StepFacts, contact: ServiceHold | Neighbor): boolean {
-  return contact.isNamed || nowMs - contact.contactMs < timeouts.noteAgeMs;
+  return contact.isNamed || nowMs - contact.contactMs < timeouts.summaryAgeMs;
 }
 
-function hasFormed({ note }: StepFacts, { reply }: Neighbor): boolean {
-  if (reply.isRecovering && !note.hasLeader) return true;
-  return reply.ancestors.some((one) => one.hasFormed && isOfEnsemble(one, note.clusterId));
+function hasFormed({ summary }: StepFacts, { reply }: Neighbor): boolean {
+  if (reply.isRecovering && !summary.hasLeader) return true;
+  return reply.ancestors.some((one) => one.hasFormed && isOfEnsemble(one, summary.clusterId));
 }
 
 /** Neither this server nor a member that it reaches has had a leader lately. */
-function isAbandoned({ note, neighbors, timeouts }: StepFacts): boolean {
+function isAbandoned({ summary, neighbors, timeouts }: StepFacts): boolean {
   const members = neighbors.filter((one) => one.relation === 'member' && one.isListed);
-  const notes = [note, ...members.filter((one) => one.isInContact).map(({ reply }) => reply)];
-  return notes.every(({ live, hasLeader }) =>
+  const summaries = [
+    summary,
+    ...members.filter((one) => one.isInContact).map(({ reply }) => reply),
+  ];
+  return summaries.every(({ live, hasLeader }) =>
     live === null ? !hasLeader : live.leaderlessMs >= timeouts.abandonedMs,
   );
 }

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { DEFAULT_TIMEOUTS } from '../../config/timeouts.ts';
-import { answer, type Change, noteOf, OWN, rival } from './neighbors.test-helper.ts';
+import { answer, type Change, OWN, rival, summaryOf } from './neighbors.test-helper.ts';
 import type { Relation } from './relatives.ts';
 import { checkStep } from './step.checks.ts';
 import { FIRST_STATE, type LineageStep, type StepFacts, stepLineage } from './step.ts';
@@ -10,7 +10,7 @@ const NOW_MS = 60_000;
 
 function factsOf(change: Partial<StepFacts>): StepFacts {
   return {
-    note: noteOf(OWN, {}),
+    summary: summaryOf(OWN, {}),
     runId: RUN_ID,
     neighbors: [],
     listed: ['reply'],
@@ -50,7 +50,9 @@ describe('a starting server', () => {
 
   it('that lists no other server waits for calls only if it is a successor', () => {
     expect(stepsOf({ listed: [] }).state.look).toBe('waiting');
-    expect(stepsOf({ listed: [], note: noteOf(OWN, { ancestors: [] }) }).state.look).toBe('over');
+    expect(stepsOf({ listed: [], summary: summaryOf(OWN, { ancestors: [] }) }).state.look).toBe(
+      'over',
+    );
   });
 
   it('also waits for the addresses in its log, but not for those of a later reconfig', () => {
@@ -91,9 +93,9 @@ it('is released only by an order that names its process', () => {
 
 describe('the checks reject the step that is right', () => {
   const order = { setsAside: [RUN_ID] };
-  const stale = { isNamed: false, contactMs: NOW_MS - DEFAULT_TIMEOUTS.noteAgeMs };
+  const stale = { isNamed: false, contactMs: NOW_MS - DEFAULT_TIMEOUTS.summaryAgeMs };
   const unnamed = hearing('ancestor', { isNamed: false });
-  const led = { note: noteOf(OWN, { hasLeader: true }) };
+  const led = { summary: summaryOf(OWN, { hasLeader: true }) };
 
   it.each([
     ['for a member', hearing('member'), hearing('ancestor'), 'beside its ancestor'],

@@ -7,7 +7,7 @@ import {
   planService,
   type ServicePlan,
 } from './service-plan.ts';
-import type { LineageNote } from './summary.ts';
+import type { LineageSummary } from './summary.ts';
 
 /** What one step leaves to the next. It exists only in memory. */
 export interface LineageState {
@@ -27,7 +27,7 @@ export interface StepFacts extends Omit<LineageFacts, 'releasedMs'> {
   /** By which `quoll resolve` names this process. */
   readonly runId: number;
   /** The outcome of the latest question at each listed address; `unasked` after only timeouts. */
-  readonly listed: readonly PollResult<LineageNote>['state'][];
+  readonly listed: readonly PollResult<LineageSummary>['state'][];
   /** A replica instance runs, so `listed` includes the addresses in the log. */
   readonly isRunning: boolean;
 }
@@ -36,7 +36,7 @@ export type LineageAction =
   /** Set the data aside on an operator's order. */
   | { readonly kind: 'leave'; readonly linesToSet: readonly NumberedLine[] }
   /** Set the data aside for a successor, unless the log has a later write. */
-  | { readonly kind: 'giveWay'; readonly successor: LineageNote }
+  | { readonly kind: 'giveWay'; readonly successor: LineageSummary }
   /** Log a new finding. It `isClaimed` if an unrelated ensemble lists this server. */
   | { readonly kind: 'report'; readonly finding: LineageFinding; readonly isClaimed: boolean };
 
@@ -51,7 +51,7 @@ export const FIRST_STATE: LineageState = {
   look: 'waiting',
 };
 
-/** Everything that a server decides from the notes of other servers. Pure. */
+/** Everything that a server decides from the summaries of other servers. Pure. */
 export function stepLineage(before: LineageState, facts: StepFacts): LineageStep {
   const { neighbors, runId } = facts;
   const releasing = neighbors.filter(({ reply }) => reply.live?.releases.includes(runId));
@@ -70,9 +70,9 @@ export function stepLineage(before: LineageState, facts: StepFacts): LineageStep
   return { state: { plan, releasedMs, look }, actions };
 }
 
-function lookOf({ note, neighbors, listed, isRunning }: StepFacts): LineageState['look'] {
+function lookOf({ summary, neighbors, listed, isRunning }: StepFacts): LineageState['look'] {
   // A successor that lists no other server can only wait for calls.
-  const waits = listed.length === 0 ? note.ancestors.length > 0 : listed.includes('unasked');
+  const waits = listed.length === 0 ? summary.ancestors.length > 0 : listed.includes('unasked');
   const isLed = neighbors.some(
     (one) => one.relation === 'member' && one.isListed && one.isInContact && one.reply.hasLeader,
   );

@@ -26,7 +26,7 @@ const IS_CORRUPT = 0b100;
 const IS_RECOVERING = 0b1000;
 
 /** What a server tells about the history that it holds. */
-export interface LineageNote {
+export interface LineageSummary {
   readonly serverId: number;
   /** The id of the server's ensemble, or null while it belongs to none. */
   readonly clusterId: Uint8Array | null;
@@ -92,7 +92,10 @@ export interface Rival {
   readonly isFirstHand: boolean;
 }
 
-export function isOfEnsemble(one: Pick<LineageNote, 'clusterId'>, id: Uint8Array | null): boolean {
+export function isOfEnsemble(
+  one: Pick<LineageSummary, 'clusterId'>,
+  id: Uint8Array | null,
+): boolean {
   return one.clusterId !== null && id !== null && sameBytes(one.clusterId, id);
 }
 
@@ -101,21 +104,21 @@ export function isOfEnsemble(one: Pick<LineageNote, 'clusterId'>, id: Uint8Array
  * [used isAtHome:bool hasQuorum:bool rank:f64 unused:f64 zxid:f64 timeMs:f64 znodes:f64
  * ancestorDetails [runId:i32 leaderlessMs:f64 addresses heldBy setsAside releases [dispute]]]`
  */
-export function putNote(writer: Writer, note: LineageNote): void {
-  const { hasLeader, isCorrupt, isRecovering, details, live } = note;
-  writer.i32(note.serverId);
+export function putSummary(writer: Writer, summary: LineageSummary): void {
+  const { hasLeader, isCorrupt, isRecovering, details, live } = summary;
+  writer.i32(summary.serverId);
   writer.u8(+hasLeader * HAS_LEADER + +isCorrupt * IS_CORRUPT + +isRecovering * IS_RECOVERING);
-  writer.bool(note.clusterId !== null);
-  if (note.clusterId !== null) writer.raw(note.clusterId);
-  putList(writer, note.listed, (id) => writer.i32(id));
-  putAncestors(writer, note.ancestors);
-  putPosition(writer, note.position);
+  writer.bool(summary.clusterId !== null);
+  if (summary.clusterId !== null) writer.raw(summary.clusterId);
+  putList(writer, summary.listed, (id) => writer.i32(id));
+  putAncestors(writer, summary.ancestors);
+  putPosition(writer, summary.position);
   if (details === null) return;
   putUsed(writer, details.used);
   for (const flag of [details.isAtHome, details.hasQuorum]) writer.bool(flag);
   for (const one of [details.rank, -1, details.zxid, details.timeMs, details.znodes])
     writer.f64(one);
-  putAncestorDetails(writer, note.ancestors);
+  putAncestorDetails(writer, summary.ancestors);
   if (live === null) return;
   writer.i32(live.runId);
   writer.f64(live.leaderlessMs);
@@ -127,10 +130,10 @@ export function putNote(writer: Writer, note: LineageNote): void {
     for (const flag of [rival.isNamed, rival.isFirstHand]) writer.bool(flag);
   });
   for (const runs of [live.setsAside, live.releases]) putList(writer, runs, (id) => writer.i32(id));
-  if (note.dispute !== undefined) putDispute(writer, note.dispute);
+  if (summary.dispute !== undefined) putDispute(writer, summary.dispute);
 }
 
-export function takeNote(reader: Reader): LineageNote {
+export function takeSummary(reader: Reader): LineageSummary {
   const serverId = reader.i32();
   const flags = reader.u8();
   const clusterId = reader.bool() ? decodeId(reader) : null;

@@ -3,7 +3,7 @@ import { hexOf } from '../../base/bytes.ts';
 import { type Loser, planRejoining, type Rejoining } from '../../cluster/lineage/rejoining.ts';
 import { isSearching, tailOf, writesSinceSplit } from '../../cluster/lineage/side-writes.ts';
 import { type ConflictSide, type SideMember, sideOf } from '../../cluster/lineage/sides.ts';
-import { isOfEnsemble, type LineageNote } from '../../cluster/lineage/summary.ts';
+import { isOfEnsemble, type LineageSummary } from '../../cluster/lineage/summary.ts';
 import { sleep } from '../../io/clock.ts';
 import type { Keep } from '../operator/messages.ts';
 import type { LineageDriver } from './lineage.ts';
@@ -16,10 +16,10 @@ const SEARCH_MS_MAX = 2_000;
 /** By cluster id: the end of each side's log when the operator asked. */
 export type DueSlots = ReadonlyMap<string, number>;
 
-export function selfIn({ self, note }: LineageDriver): SideMember {
+export function selfIn({ self, summary }: LineageDriver): SideMember {
   const [own] = self.servers.find(({ id }) => id === self.serverId)?.addresses ?? [];
   const address = { host: own?.host ?? '', port: own?.quorumPort ?? 0 };
-  return { serverId: self.serverId, address, reply: note };
+  return { serverId: self.serverId, address, reply: summary };
 }
 
 export function runsOf(servers: readonly SideMember[]): number[] {
@@ -40,8 +40,8 @@ export function shownBy(
   const groups = groupsOf(lineage, conflict);
   const sides = groups.map((group, i): ConflictSide => {
     const name = i > 0 ? OTHER_SIDE[side] : side === 'sibling' ? 'this' : side;
-    const rivals = notesOf(i > 0 ? (groups[0] ?? []) : groups.slice(1).flat());
-    const writes = writesSinceSplit(notesOf(group), rivals, dueSlots.get(keyOf(group)));
+    const rivals = summariesOf(i > 0 ? (groups[0] ?? []) : groups.slice(1).flat());
+    const writes = writesSinceSplit(summariesOf(group), rivals, dueSlots.get(keyOf(group)));
     return { ...sideOf(name, group), writesSinceSplit: writes };
   });
   return { sides, fingerprint: [...new Set(runsOf(groups.flat()))].sort().join() };
@@ -62,9 +62,9 @@ export async function compareWrites(lineage: LineageDriver): Promise<DueSlots> {
     return groupsOf(lineage, conflict);
   };
   let groups = await ask();
-  const dueSlots = new Map(groups.map((group) => [keyOf(group), tailOf(notesOf(group))]));
+  const dueSlots = new Map(groups.map((group) => [keyOf(group), tailOf(summariesOf(group))]));
   const isPending = (group: SideMember[]): boolean =>
-    isSearching(notesOf(group), dueSlots.get(keyOf(group)) ?? 0);
+    isSearching(summariesOf(group), dueSlots.get(keyOf(group)) ?? 0);
   while (groups.some(isPending) && clock.monotonicMs() < untilMs) {
     await sleep(clock, SEARCH_POLL_MS);
     groups = await ask();
@@ -106,7 +106,7 @@ function groupsOf(lineage: LineageDriver, { rival }: EnsembleConflict): SideMemb
   return [[selfIn(lineage), ...lineage.neighbors.inContact('member')], ...others];
 }
 
-function notesOf(group: readonly SideMember[]): LineageNote[] {
+function summariesOf(group: readonly SideMember[]): LineageSummary[] {
   return group.map(({ reply }) => reply);
 }
 

@@ -2,7 +2,7 @@ import type { PeerNotes } from '../../cluster/admission/peer-notes.ts';
 import type { AdmissionStatus } from '../../cluster/admission/status.ts';
 import { NEVER_USED } from '../../cluster/admission/used-addresses.ts';
 import { positionOf, type ReplicaPosition } from '../../cluster/lineage/position.ts';
-import type { LineageDetails, LineageNote, LiveStatus } from '../../cluster/lineage/summary.ts';
+import type { LineageDetails, LineageSummary, LiveStatus } from '../../cluster/lineage/summary.ts';
 import type { PeerAddress } from '../../cluster/transport/peers.ts';
 import type { Timeouts } from '../../config/timeouts.ts';
 import type { Clock } from '../../io/clock.ts';
@@ -36,7 +36,7 @@ export interface LineageInstance {
 
 export type Memory = Pick<PeerNotes, 'used' | 'openings'>;
 
-type Description = Pick<LineageNote, 'hasLeader' | 'isCorrupt' | 'position'> &
+type Description = Pick<LineageSummary, 'hasLeader' | 'isCorrupt' | 'position'> &
   Omit<LineageDetails, 'isAtHome' | 'rank'> &
   Pick<LiveStatus, 'leaderlessMs'>;
 

@@ -135,10 +135,10 @@ export class LineageCommands implements LineageStatus {
 
   private status(): OperatorStatus {
     const { current, conflict } = this;
-    const note = current?.note;
+    const summary = current?.summary;
     return {
-      serverId: note?.serverId ?? this.config.ensemble?.serverId ?? 0,
-      clusterId: note?.clusterId == null ? null : hexOf(note.clusterId),
+      serverId: summary?.serverId ?? this.config.ensemble?.serverId ?? 0,
+      clusterId: summary?.clusterId == null ? null : hexOf(summary.clusterId),
       isServing: this.isServing(),
       conflict,
       ...(current === null || conflict === null ? { sides: [] } : shownBy(current, conflict)),
@@ -191,7 +191,7 @@ export class LineageCommands implements LineageStatus {
       lineage.isRecovering = false;
       throw error;
     }
-    const { serverId } = lineage.note;
+    const { serverId } = lineage.summary;
     this.io.logger.warn({ from }, 'recovering from quorum loss with the data of this server');
     this.failure = null;
     const change = (): Promise<void> => rescueInPlace(this.io, lineage.directories, serverId);
@@ -215,8 +215,8 @@ function joinSettingsOf({ ensemble, join }: ServerConfig): JoinSettings {
   return { isStandalone: ensemble === null, autoReplace, appliesLines };
 }
 
-/** Why a peer has sent no note. */
-async function withoutNote(
+/** Why a peer has sent no summary. */
+async function withoutSummary(
   { self, io }: LineageDriver,
   { serverId, addresses }: PeerAddress,
   isRefused: boolean,
@@ -233,10 +233,10 @@ async function planOf(lineage: LineageDriver, keep: unknown): Promise<QuorumReco
   const { localHistory, self } = lineage;
   const peers = lineage.neighbors.peers(localHistory.instance?.peering?.others());
   await Promise.all([lineage.ask(peers), localHistory.refreshPosition()]);
-  const { note } = lineage;
+  const { summary } = lineage;
   if (localHistory.instance === null) {
     throw new CommandRefusedError(
-      note.clusterId === null
+      summary.clusterId === null
         ? 'this server has no data; run the command on a server that has'
         : 'this server is loading its data, or has been recovered and waits for empty servers',
     );
@@ -249,7 +249,7 @@ async function planOf(lineage: LineageDriver, keep: unknown): Promise<QuorumReco
     const [first] = answering(pollResults);
     const isRefused = pollResults.some(({ state }) => state === 'refused');
     if (first === undefined)
-      return { serverId, answer: await withoutNote(lineage, peer, isRefused) };
+      return { serverId, answer: await withoutSummary(lineage, peer, isRefused) };
     heard.push(first);
     const relation = lineage.neighbors.all.find((one) => one.serverId === serverId)?.relation;
     const conflicts =
@@ -259,7 +259,7 @@ async function planOf(lineage: LineageDriver, keep: unknown): Promise<QuorumReco
   };
   const answers = await Promise.all(peers.map(compare));
   const plan = planRecovery(
-    note,
+    summary,
     answers,
     replica.paxos.status.configuration.quorums,
     keep === 'this',
@@ -276,6 +276,6 @@ async function planOf(lineage: LineageDriver, keep: unknown): Promise<QuorumReco
   const compared = plan.servers.filter(
     (one) => one.position !== null || one.state === 'conflicting',
   );
-  const fingerprint = JSON.stringify([hexOf(note.clusterId ?? new Uint8Array()), compared]);
+  const fingerprint = JSON.stringify([hexOf(summary.clusterId ?? new Uint8Array()), compared]);
   return { ...plan, fingerprint, zxid, timeMs, sides };
 }

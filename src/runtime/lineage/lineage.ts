@@ -20,9 +20,9 @@ import {
 } from '../../cluster/lineage/step.ts';
 import {
   isOfEnsemble,
-  type LineageNote,
+  type LineageSummary,
   type LiveStatus,
-  putNote,
+  putSummary,
 } from '../../cluster/lineage/summary.ts';
 import { awaitedIn, type PeerPoll, type PollResult, serverIdsOf } from '../../cluster/peer-poll.ts';
 import { FrameType } from '../../cluster/transport/frames.ts';
@@ -84,7 +84,7 @@ export class LineageDriver {
   readonly conflictReporter: ConflictReporter;
   readonly directories: Directories;
   readonly neighbors: NeighborPoller;
-  /** See `LineageNote.isRecovering`. */
+  /** See `LineageSummary.isRecovering`. */
   isRecovering = false;
   /** What `quoll resolve` asks of other servers, while it runs on this one. */
   order: typeof NO_ORDER = NO_ORDER;
@@ -120,7 +120,7 @@ export class LineageDriver {
       peerPoll,
       clock: io.clock,
       hello: () => ({ clusterId: this.clusterId, line: self.line }),
-      noteAgeMs: this.timeouts.noteAgeMs,
+      summaryAgeMs: this.timeouts.summaryAgeMs,
       listed: () => [...inFile, ...(this.localHistory.instance?.peering?.configuredOthers() ?? [])],
     });
   }
@@ -129,7 +129,7 @@ export class LineageDriver {
   async load(): Promise<void> {
     const { io } = this;
     const { dataDir } = this.directories;
-    const [ancestors, { newest }, notes] = await Promise.all([
+    const [ancestors, { newest }, summaries] = await Promise.all([
       readAncestors(io, dataDir),
       readSuperblocks(io.disk, io.checksums, pathsOf(dataDir).own),
       loadPeerNotes(io, dataDir),
@@ -138,14 +138,14 @@ export class LineageDriver {
     const isUnchosen = typeof seed === 'object' && seed !== null && seed.kind !== 'spent';
     this.clusterId = isUnchosen ? null : (newest?.clusterId ?? null);
     this.ancestors = this.stored = ancestors;
-    if (notes !== null && newest !== null && sameBytes(notes.clusterId, newest.clusterId))
-      this.localHistory.memory = notes;
+    if (summaries !== null && newest !== null && sameBytes(summaries.clusterId, newest.clusterId))
+      this.localHistory.memory = summaries;
     this.review();
     for (const purpose of PURPOSES) {
       this.self.listener.serve(purpose, (hello, frames) => {
         this.noteForeign(hello);
         this.localHistory.noteLeader();
-        putNote(frames.begin(FrameType.lineage), this.note);
+        putSummary(frames.begin(FrameType.lineage), this.summary);
         frames.end();
         this.searchWrites();
         return null;
@@ -214,7 +214,7 @@ export class LineageDriver {
     return lookedMs < startGraceMs && awaitedIn(this.listedPolls).length > 0;
   }
 
-  private get listedPolls(): PollResult<LineageNote>[] {
+  private get listedPolls(): PollResult<LineageSummary>[] {
     return this.self.peerPoll.read('lineage', this.neighbors.peers());
   }
 
@@ -225,7 +225,7 @@ export class LineageDriver {
     return all.some((one) => isOfEnsemble(one, clusterId));
   }
 
-  get note(): LineageNote {
+  get summary(): LineageSummary {
     const { isRecovering, runId } = this;
     const { serverId, servers } = this.self;
     const clusterId = this.departure === null ? this.clusterId : null;
@@ -256,7 +256,7 @@ export class LineageDriver {
   }
 
   /**
-   * Another server has dialled this one, or asked for its note. A hello is not trusted. It only
+   * Another server has dialled this one, or asked for its summary. A hello is not trusted. It only
    * makes this server poll the caller, and the reply decides.
    */
   noteForeign(hello: Hello): void {
@@ -275,7 +275,7 @@ export class LineageDriver {
     this.review();
   }
 
-  /** Brings the note's evidence of client writes up to date, in the background. */
+  /** Brings the summary's evidence of client writes up to date, in the background. */
   searchWrites(): void {
     this.conflictReporter.refresh().catch(this.retry);
   }
@@ -286,7 +286,7 @@ export class LineageDriver {
     this.review();
   }
 
-  /** Gives up this server's data. Its note says so at once, and the next round moves the files. */
+  /** Gives up this server's data. Its summary says so at once, and the next round moves it. */
   leave(): void {
     const reason = this.plan.conflict?.side === 'new' ? 'abandoned' : 'replaced';
     this.departure ??= this.setAsideRequest(reason, 'the operator chose the other ensemble');
@@ -338,7 +338,7 @@ export class LineageDriver {
       ...current,
       ...former,
     ];
-    neighbors.update({ note: this.note, listed, known }, this.plan.holds);
+    neighbors.update({ summary: this.summary, listed, known }, this.plan.holds);
     for (const { reply } of neighbors.inContact('member'))
       this.ancestors = mergeAncestors(this.ancestors, reply.ancestors);
   }
@@ -349,7 +349,7 @@ export class LineageDriver {
     const membership = instance?.replica.state.membership;
     const isAlone = membership?.number === 1 && membership.members.length === 1;
     return {
-      note: this.note,
+      summary: this.summary,
       runId: this.runId,
       neighbors: neighbors.all,
       listed: this.listedPolls.map(({ state, hasReacted }) => (hasReacted ? state : 'unasked')),
@@ -388,7 +388,7 @@ export class LineageDriver {
     this.searchWrites();
     if (instance?.replica.hasLeader === false) localHistory.refreshPosition().catch(this.retry);
     // Members that do not reach the other ensemble themselves learn of it from this server.
-    const hasNews = this.note.live?.heldBy.some(({ isFirstHand }) => isFirstHand);
+    const hasNews = this.summary.live?.heldBy.some(({ isFirstHand }) => isFirstHand);
     const purpose = hasNews ? Purpose.lineageNews : Purpose.lineage;
     neighbors.poll(this.unsettled(), () => this.review(), purpose);
   }
@@ -401,7 +401,7 @@ export class LineageDriver {
     return this.saving;
   }
 
-  private async giveWay({ ancestors }: LineageNote): Promise<void> {
+  private async giveWay({ ancestors }: LineageSummary): Promise<void> {
     const { localHistory } = this;
     const { instance } = localHistory;
     const record = findAncestor(ancestors, this.clusterId);
@@ -421,11 +421,12 @@ export class LineageDriver {
   /** A connected member that has a leader is not asked again, unless there is a dispute. */
   private unsettled(): PeerAddress[] {
     const { neighbors, plan, localHistory } = this;
-    // A note from before a move would look like a clone's once the former addresses are forgotten.
+    // A summary from before a move would look like a clone's once the former addresses are
+    // forgotten.
     const isMoving = localHistory.memory.used.former.length > 0;
     if (isMoving || (plan.conflict ?? plan.misplaced ?? plan.holds[0])) return neighbors.peers();
     // Version 0.1.0 refuses the question.
-    const isLed = ({ state, reply }: PollResult<LineageNote>): boolean =>
+    const isLed = ({ state, reply }: PollResult<LineageSummary>): boolean =>
       state === 'refused' ||
       (state === 'reply' && !!reply?.hasLeader && isOfEnsemble(reply, this.clusterId));
     // A server can restart on a clone's volume between two rounds.

@@ -3,7 +3,7 @@ import { announcedBy } from '../../cluster/admission/addresses.ts';
 import { addressTexts } from '../../cluster/admission/used-addresses.ts';
 import { type OwnVolume, type Relation, relationOf } from '../../cluster/lineage/relatives.ts';
 import type { Neighbor, ServiceHold } from '../../cluster/lineage/service-plan.ts';
-import { isOfEnsemble, type LineageNote } from '../../cluster/lineage/summary.ts';
+import { isOfEnsemble, type LineageSummary } from '../../cluster/lineage/summary.ts';
 import { answering, type PeerPoll, serverIdsOf } from '../../cluster/peer-poll.ts';
 import { type Hello, Purpose } from '../../cluster/transport/hello.ts';
 import type { PeerAddress } from '../../cluster/transport/peers.ts';
@@ -22,7 +22,7 @@ export interface NeighborPollerOptions {
   readonly peerPoll: PeerPoll;
   readonly clock: Clock;
   /** See `Timeouts`. */
-  readonly noteAgeMs: number;
+  readonly summaryAgeMs: number;
   readonly hello: () => Partial<Hello>;
   /** The other servers in the file and the log. Another address may be a copy's. */
   readonly listed: () => readonly PeerAddress[];
@@ -86,8 +86,8 @@ export class NeighborPoller {
     peerPoll.poll('lineage', this.unlisted(), 0, onAnswer, this.hello(false));
   }
 
-  /** Has a server fetch this one's note. False if its answers do not show the effect in time. */
-  async tell(one: Neighbor, hasActed: (note: LineageNote) => boolean): Promise<boolean> {
+  /** Has a server fetch this one's summary. False if its answers do not show the effect in time. */
+  async tell(one: Neighbor, hasActed: (summary: LineageSummary) => boolean): Promise<boolean> {
     const { clock, peerPoll } = this.options;
     const peer = { serverId: one.serverId, addresses: [one.address], identity: null };
     const untilMs = clock.monotonicMs() + TELL_MS_MAX;
@@ -102,15 +102,15 @@ export class NeighborPoller {
 
   /** Classifies what the poll has now. A caller that is the source of a hold stays known. */
   update(own: OwnVolume, holds: readonly ServiceHold[]): void {
-    const { clock, peerPoll, noteAgeMs } = this.options;
+    const { clock, peerPoll, summaryAgeMs } = this.options;
     const nowMs = clock.monotonicMs();
     const before = this.sinceMs;
     this.sinceMs = new Map();
     for (const [key, { calledMs, addresses }] of this.callers) {
       const isSource = holds.some(({ source }) => addressTexts(addresses).includes(source));
-      if (nowMs - calledMs > noteAgeMs && !isSource) this.callers.delete(key);
+      if (nowMs - calledMs > summaryAgeMs && !isSource) this.callers.delete(key);
     }
-    const recent = [...this.callers.values()].filter((one) => nowMs - one.calledMs < noteAgeMs);
+    const recent = [...this.callers.values()].filter((one) => nowMs - one.calledMs < summaryAgeMs);
     const at = (peer: PeerAddress | Caller): Neighbor[] =>
       peerPoll.read('lineage', [peer]).flatMap(({ reply, ...one }) => {
         if (reply === null) return [];
@@ -131,9 +131,9 @@ export class NeighborPoller {
           contactMs,
           hasCalled,
           relation: relationOf(own, reply, text, isListed && hasCalled),
-          isNamed: theirs.some((address) => own.note.live?.addresses.includes(address)),
-          isInContact: one.state === 'reply' && (isListed || nowMs - contactMs < noteAgeMs),
-          hasDialled: calls.some(({ toServerId }) => toServerId === own.note.serverId),
+          isNamed: theirs.some((address) => own.summary.live?.addresses.includes(address)),
+          isInContact: one.state === 'reply' && (isListed || nowMs - contactMs < summaryAgeMs),
+          hasDialled: calls.some(({ toServerId }) => toServerId === own.summary.serverId),
           seenForMs: nowMs - (before.get(key) ?? nowMs),
         };
       });

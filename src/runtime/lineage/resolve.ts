@@ -2,7 +2,7 @@ import type { OperatorFields } from '../../admin/operator-actions.ts';
 import type { EnsembleConflict } from '../../admin/status.ts';
 import { hasQuorum } from '../../cluster/lineage/relatives.ts';
 import type { Neighbor } from '../../cluster/lineage/service-plan.ts';
-import { isOfEnsemble, type LineageNote } from '../../cluster/lineage/summary.ts';
+import { isOfEnsemble, type LineageSummary } from '../../cluster/lineage/summary.ts';
 import { serverIdsOf } from '../../cluster/peer-poll.ts';
 import { CommandRefusedError } from '../operator/dispatcher.ts';
 import { KEEP_CHOICES, type Keep } from '../operator/messages.ts';
@@ -33,7 +33,10 @@ export async function resolve(
   const rivals = neighbors.inContact(conflict.rival);
   const keepsOwn = keepsOwnSide(conflict, keep);
   const [kept, losers] = keepsOwn ? [members, rivals] : [rivals, members];
-  const tell = async (all: Neighbor[], hasActed: (now: LineageNote, to: Neighbor) => boolean) => {
+  const tell = async (
+    all: Neighbor[],
+    hasActed: (now: LineageSummary, to: Neighbor) => boolean,
+  ) => {
     const told = await Promise.all(all.map((to) => neighbors.tell(to, (now) => hasActed(now, to))));
     const failed = all.find((_, i) => !told[i]);
     if (failed)
@@ -57,7 +60,7 @@ export async function resolve(
 
 function refusalOf(lineage: LineageDriver, conflict: EnsembleConflict, keep: Keep): string | null {
   const { side, rival } = conflict;
-  const { plan, note, neighbors, order } = lineage;
+  const { plan, summary, neighbors, order } = lineage;
   const members = neighbors.inContact('member');
   const rivals = neighbors.inContact(rival);
   const keepsOwn = keepsOwnSide(conflict, keep);
@@ -68,7 +71,7 @@ function refusalOf(lineage: LineageDriver, conflict: EnsembleConflict, keep: Kee
   if (rivals.length === 0 && witnesses.length > 0 && !plan.holds.some((one) => one.isFirstHand))
     return `this server is not in contact with the other ensemble; run the command on server ${serverIdsOf(witnesses).join(' or ')}`;
   const isFit = ({ reply }: Neighbor) => hasQuorum(reply) || (side === 'old' && !reply.details);
-  if (keepsOwn ? rivals.length > 0 && !hasQuorum(note) : !rivals.some(isFit))
+  if (keepsOwn ? rivals.length > 0 && !hasQuorum(summary) : !rivals.some(isFit))
     return `the ${keep === 'this' ? 'chosen' : keep} ensemble has no reachable quorum, so no server gives way to it; start its servers, or keep the other one`;
   if (keepsOwn && rival === 'unrelated' && rivals.length > 0)
     return 'this ensemble was not made from the other one; correct DNS or the server lines of that one';

@@ -54,7 +54,7 @@ async function awaitEmptyQuorum(options: ConversionOptions): Promise<void> {
   const { serverId, peerPoll, lineage } = role;
   const peers = peerAddresses(role.servers, null).filter((peer) => peer.serverId !== serverId);
   // An operator has chosen recovered data, also with `--into`, which names no server.
-  const isRecovered = lineage.note.ancestors.length > 0;
+  const isRecovered = lineage.summary.ancestors.length > 0;
   const needs = isRecovered && options.needs !== 'all-voters' ? 'quorum' : options.needs;
   const facts = {
     serverId,
@@ -76,13 +76,13 @@ async function awaitEmptyQuorum(options: ConversionOptions): Promise<void> {
         'bootstrap',
         peers.filter((peer) => empty.includes(peer.serverId)),
       );
-    const notes = peerPoll.read('bootstrap', peers);
-    // Only their notes tell a sibling from an unrelated ensemble.
-    if (planConversion(facts, probes, notes).kind !== 'wait')
+    const summaries = peerPoll.read('bootstrap', peers);
+    // Only their summaries tell a sibling from an unrelated ensemble.
+    if (planConversion(facts, probes, summaries).kind !== 'wait')
       await lineage.ask(
         peers.filter(({ serverId: id }) => serverIdsOf(answering(probes)).includes(id)),
       );
-    const plan = planConversion(facts, probes, notes);
+    const plan = planConversion(facts, probes, summaries);
     if (plan.kind === 'refuse') {
       const advice =
         `${COMPARE_COPIES}. To keep their data, on this server ${MOVE_AWAY}. ` +

@@ -377,7 +377,7 @@ export class MemberRole extends ReplicatedRole implements ServerRole {
     const slotOne = { creatorId: genesis?.replica ?? 0, genesis: genesis?.body ?? null };
     this.firstMembership = genesis === null ? null : membershipIn(genesis);
     const known = () => membership() ?? this.firstMembership;
-    const note = () => {
+    const summary = () => {
       const present = known();
       // A standalone server's log has no members until its conversion is decided.
       if (present === null) return null;
@@ -390,7 +390,7 @@ export class MemberRole extends ReplicatedRole implements ServerRole {
         ensemble: { clusterId, members, configuration, handoff, ...slotOne },
       };
     };
-    serveBootstrap(listener, note, (hello) => this.nonMembers.note(hello));
+    serveBootstrap(listener, summary, (hello) => this.nonMembers.note(hello));
     serveProbes(this, clusterId, {
       // Only an empty server looks for an ensemble.
       onLeader: () => {},

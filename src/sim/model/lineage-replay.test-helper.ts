@@ -4,7 +4,7 @@ import { resolve } from '../../runtime/lineage/resolve.ts';
 import { CommandRefusedError } from '../../runtime/operator/dispatcher.ts';
 import { ancestorOf, type Ensemble, LineageServer } from './lineage-server.test-helper.ts';
 
-/** Longer than a note reports a leader that has gone. */
+/** Longer than a summary reports a leader that has gone. */
 const ELECTION_MS = 4_000;
 /** Longer than a hold outlasts its last contact. */
 const EXPIRY_MS = 11_000;
@@ -218,7 +218,7 @@ class LineageReplay {
     const newRefuses = fresh?.refusesClients === true;
     const oldWaits = olds.some(({ lineage }) => lineage.barsElections || lineage.refusesClients);
     const newWrites = fresh !== undefined && successor.hasLeader && !newRefuses;
-    const hadLeader = olds.some(({ lineage }) => lineage.note.live.leaderlessMs < OUTAGE_MS);
+    const hadLeader = olds.some(({ lineage }) => lineage.summary.live.leaderlessMs < OUTAGE_MS);
     const isKept = servers.some(({ hasData, log }) => hasData && log.length > 1);
     const hasSurvivor = olds.some(({ id, log }) => id === 1 && log.length === 1) && !old.hasLeader;
     return {

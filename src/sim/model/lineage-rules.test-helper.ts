@@ -16,7 +16,11 @@ const EDITS: Readonly<Record<string, readonly Edit[]>> = {
   SUCCESSOR_HAS_FORMED: [edit(PLAN, 'return hasFormed', 'return OFF || hasFormed')],
   RECOVER_COUNTS: [edit(PLAN, 'reply.isRecovering', '!OFF && reply.isRecovering')],
   ONLY_WITHOUT_LEADER: [
-    edit(PLAN, '&& isLeaderless(facts)', '&& (OFF ? !facts.note.hasLeader : isLeaderless(facts))'),
+    edit(
+      PLAN,
+      '&& isLeaderless(facts)',
+      '&& (OFF ? !facts.summary.hasLeader : isLeaderless(facts))',
+    ),
   ],
   TIE_BREAK: [edit('cluster/lineage/relatives.ts', 'idOf(a) >', '!OFF && idOf(a) >')],
   KEEPS_LATER_WRITES: [

@@ -144,7 +144,7 @@ export class LineageServer {
     return { ...self, peerPoll, listener: { serve } } as unknown as LineageSelf;
   }
 
-  /** In place of a connection. The note still passes through its wire format. */
+  /** In place of a connection. The summary still passes through its wire format. */
   private async ask<T>({ host }: Peer, { hello, decode }: RpcRequest<T>): Promise<RpcResult<T>> {
     const peer = this.options.find(host);
     if (!peer?.lineage) return { kind: 'silent' };
