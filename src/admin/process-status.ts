@@ -149,7 +149,7 @@ export interface ClientAccess {
 export class ProcessStatus implements ServerStatus {
   readonly version: string = versionText(VERSION, BUILT_AT);
   readonly whitelist: readonly string[];
-  private readonly startedMs: number;
+  private readonly startedAtMs: number;
   readonly loopDelay: ReturnType<ProcessProbe['measureLoopDelay']>;
   readonly latencies: LatencyHistograms = new LatencyHistograms();
   readonly corruptFiles: CorruptFiles;
@@ -199,7 +199,7 @@ export class ProcessStatus implements ServerStatus {
     this.clock = clock;
     this.process = process;
     this.whitelist = config.fourLetterWhitelist;
-    this.startedMs = clock.monotonicMs();
+    this.startedAtMs = clock.monotonicMs();
     this.dataDir = process.measureDirectory(pathsOf(config.dataDir).own);
     this.logDir = process.measureDirectory(pathsOf(config.dataLogDir).own);
     this.stopSampling = startTask(clock, 'statusSample', () => {
@@ -218,7 +218,7 @@ export class ProcessStatus implements ServerStatus {
   }
 
   get uptimeMs(): number {
-    return Math.floor(this.clock.monotonicMs() - this.startedMs);
+    return Math.floor(this.clock.monotonicMs() - this.startedAtMs);
   }
 
   get conf(): ServerConf {

@@ -12,7 +12,7 @@ export class UploadIdleTimer {
   isDisturbed = false;
   private readonly writer: string;
   private readonly markMs: number;
-  private listedMs: number | null = null;
+  private listedAtMs: number | null = null;
 
   constructor(writer: string, markMs: number) {
     this.writer = writer;
@@ -31,10 +31,10 @@ export class UploadIdleTimer {
     ].join();
     if (rivals.some(({ writtenMs }) => wallMs - writtenMs < 3 * this.markMs))
       this.isDisturbed = true;
-    if (this.listedMs !== null && version !== this.version) this.interrupt();
+    if (this.listedAtMs !== null && version !== this.version) this.interrupt();
     // A slow listing may have waited for an outage to end.
-    this.observedMs += Math.min(monotonicMs - (this.listedMs ?? monotonicMs), this.markMs);
-    this.listedMs = monotonicMs;
+    this.observedMs += Math.min(monotonicMs - (this.listedAtMs ?? monotonicMs), this.markMs);
+    this.listedAtMs = monotonicMs;
     this.version = version;
   }
 
@@ -42,6 +42,6 @@ export class UploadIdleTimer {
   interrupt(): void {
     this.isDisturbed = true;
     this.observedMs = 0;
-    this.listedMs = null;
+    this.listedAtMs = null;
   }
 }

@@ -4,7 +4,7 @@ import type { Clock } from './clock.ts';
 export class LogRateLimiter {
   private readonly clock: Clock;
   private readonly everyMs: number;
-  private loggedMs = Number.NEGATIVE_INFINITY;
+  private loggedAtMs = Number.NEGATIVE_INFINITY;
   private suppressed = 0;
 
   constructor(clock: Clock, everyMs: number) {
@@ -15,11 +15,11 @@ export class LogRateLimiter {
   /** The number of suppressed warnings since the last one; null if this one is suppressed too. */
   ask(): number | null {
     const nowMs = this.clock.monotonicMs();
-    if (nowMs - this.loggedMs < this.everyMs) {
+    if (nowMs - this.loggedAtMs < this.everyMs) {
       this.suppressed++;
       return null;
     }
-    this.loggedMs = nowMs;
+    this.loggedAtMs = nowMs;
     const { suppressed } = this;
     this.suppressed = 0;
     return suppressed;

@@ -151,7 +151,7 @@ export class Scheduler {
   /** When the timer last fired more than a consensus tick late. */
   delayedMs: number = Number.NEGATIVE_INFINITY;
   private readonly clock: SchedulerClock;
-  private readonly startedMs: number;
+  private readonly startedAtMs: number;
   private tasks: readonly PeriodicTask[] = [];
   private timerDueMs = NEVER;
   private cancelTimer: () => void = () => {};
@@ -163,11 +163,11 @@ export class Scheduler {
 
   constructor(clock: SchedulerClock) {
     this.clock = clock;
-    this.startedMs = clock.monotonicMs();
+    this.startedAtMs = clock.monotonicMs();
   }
 
   get nowMs(): number {
-    return this.clock.monotonicMs() - this.startedMs;
+    return this.clock.monotonicMs() - this.startedAtMs;
   }
 
   get isSettled(): boolean {
@@ -242,7 +242,7 @@ export class Scheduler {
         if (leftMs > 0 && !(leftMs < earlyMs && task.mayRunEarly(wokenMs))) continue;
         task.run(nowMs);
         // The process may have stalled in that task, which the remaining ones must be told.
-        nowMs = Math.max(nowMs, this.clock.monotonicMs() - this.startedMs);
+        nowMs = Math.max(nowMs, this.clock.monotonicMs() - this.startedAtMs);
       }
     } finally {
       this.isRunning = false;

@@ -23,8 +23,8 @@ export class SentSessionReports<L> {
   /** How many touches the unconfirmed reports have. */
   touchesInFlight = 0;
   /** When its confirmation arrived. */
-  private answeredMs = NEVER;
-  private lastSentMs = NEVER;
+  private answeredAtMs = NEVER;
+  private lastSentAtMs = NEVER;
   private readonly inFlight = new Map<number, SentReport<L>>();
   /** Sessions are being reported again, and no confirmation has arrived since. */
   private mayBeIgnored = false;
@@ -44,7 +44,7 @@ export class SentSessionReports<L> {
   get nextEmptyMs(): number {
     if (this.mayBeIgnored) return NEVER;
     if (this.timeouts.size === 0) return FOREVER;
-    return this.lastSentMs + this.shortestTimeoutMs * REPORT_SHARE;
+    return this.lastSentAtMs + this.shortestTimeoutMs * REPORT_SHARE;
   }
 
   countSession(timeoutMs: number, change: 1 | -1): void {
@@ -70,7 +70,7 @@ export class SentSessionReports<L> {
 
   add(touches: readonly LeaseTouch<L>[], nowMs: number): SentReport<L> {
     const report = { number: ++this.lastNumber, touches, leftMs: nowMs };
-    this.lastSentMs = nowMs;
+    this.lastSentAtMs = nowMs;
     this.touchesInFlight += touches.length;
     this.inFlight.set(report.number, report);
     return report;
@@ -79,7 +79,7 @@ export class SentSessionReports<L> {
   /** Removes the report. Also removes and returns the earlier ones, which get no confirmation. */
   confirm(report: SentReport<L>, nowMs: number): SentReport<L>[] {
     this.confirmedMs = report.leftMs;
-    this.answeredMs = nowMs;
+    this.answeredAtMs = nowMs;
     this.mayBeIgnored = false;
     const skipped: SentReport<L>[] = [];
     for (const earlier of this.inFlight.values()) {
@@ -109,6 +109,6 @@ export class SentSessionReports<L> {
    * confirmed since the leader, or the connection to it, has changed.
    */
   unansweredMs(nowMs: number): number | null {
-    return this.mayBeIgnored ? null : Math.min(this.oldestAgeMs(nowMs), nowMs - this.answeredMs);
+    return this.mayBeIgnored ? null : Math.min(this.oldestAgeMs(nowMs), nowMs - this.answeredAtMs);
   }
 }

@@ -52,7 +52,7 @@ export class SessionTracker {
   /** No session has ended in a later slot, as far as this replica has applied the log. */
   endedSlot: number;
   private readonly sessions: LoggedSessions;
-  private sweptMs = 0;
+  private sweptAtMs = 0;
   /** The slot that the last sweep found waiting to be applied, or 0, and since when it has. */
   private awaitedSlot = 0;
   private awaitedSinceMs = 0;
@@ -70,7 +70,7 @@ export class SessionTracker {
    * replicas may still answer under reports that an earlier leader confirmed.
    */
   start(nowMs: number, { hasPeers, logsAges }: { hasPeers: boolean; logsAges: boolean }): void {
-    this.sweptMs = nowMs;
+    this.sweptAtMs = nowMs;
     this.awaitedSlot = 0;
     this.expiry = new SessionExpiryQueue(this.expiry.intervalMs, logsAges);
     for (const { high, low, timeoutMs, age } of this.sessions.values()) {
@@ -152,13 +152,13 @@ export class SessionTracker {
    * write is stuck may get no reply to its pings, disconnect, and be unable to attach again.
    */
   private discountStalls(nowMs: number, stalledMs: number, awaitedSlot: number): void {
-    const { expiry, sweptMs } = this;
+    const { expiry, sweptAtMs } = this;
     if (awaitedSlot === 0 || awaitedSlot !== this.awaitedSlot) this.awaitedSinceMs = nowMs;
     this.awaitedSlot = awaitedSlot;
-    this.sweptMs = nowMs;
+    this.sweptAtMs = nowMs;
     const stuckMs = nowMs - this.awaitedSinceMs;
     if (stalledMs === 0 && stuckMs === 0) return;
-    const sinceMs = nowMs - sweptMs;
+    const sinceMs = nowMs - sweptAtMs;
     for (const timer of expiry.values()) {
       const isStuck = stuckMs > timer.timeoutMs * STUCK_SHARE;
       expiry.postpone(timer, isStuck ? sinceMs : Math.min(stalledMs, sinceMs), nowMs);

@@ -17,8 +17,8 @@ export class WritePathMonitor {
   private readonly limitMs: number;
   /** The last confirmation: the time in it, which is on the leader's clock, and when it arrived. */
   private leaderHeardMs = NEVER;
-  private confirmedMs: number | null = null;
-  private connectedMs = NEVER;
+  private confirmedAtMs: number | null = null;
+  private connectedAtMs = NEVER;
   private leaderId: number | null = null;
   /** At the last heartbeat: how many chunks had been applied, and whether others were waiting. */
   private appliedChunks = 0;
@@ -50,11 +50,11 @@ export class WritePathMonitor {
 
   /** There is a new connection to the leader, or another leader, or none. */
   connected(leaderId: number | null, nowMs: number): void {
-    this.connectedMs = nowMs;
+    this.connectedAtMs = nowMs;
     if (leaderId === null || leaderId === this.leaderId) return;
     this.leaderId = leaderId;
     this.silentMs = 0;
-    this.confirmedMs = null;
+    this.confirmedAtMs = null;
   }
 
   /** True if a report is needed now, to find out whether writes arrive. */
@@ -70,11 +70,11 @@ export class WritePathMonitor {
   /** `leaderHeardMs` is absent if the leader is of a version that does not send it. */
   confirmed(leaderHeardMs: number | undefined, nowMs: number): void {
     // A new connection delivers a few short frames before it stops at the same large one.
-    const isNew = this.isStalled && nowMs - this.connectedMs < SILENCE_MS;
+    const isNew = this.isStalled && nowMs - this.connectedAtMs < SILENCE_MS;
     const isSilent = leaderHeardMs === this.leaderHeardMs || (isNew && leaderHeardMs !== undefined);
-    const sinceMs = Math.min(nowMs - (this.confirmedMs ?? nowMs), SILENCE_MS);
+    const sinceMs = Math.min(nowMs - (this.confirmedAtMs ?? nowMs), SILENCE_MS);
     this.silentMs = isSilent ? this.silentMs + sinceMs : 0;
     this.leaderHeardMs = leaderHeardMs ?? NEVER;
-    this.confirmedMs = nowMs;
+    this.confirmedAtMs = nowMs;
   }
 }

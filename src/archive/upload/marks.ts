@@ -15,7 +15,7 @@ export class LivenessMarkWriter {
   private readonly progress: UploadProgress;
   private readonly writer: ObjectWriter;
   private readonly onFailure: (error: Error) => void;
-  private writtenMs = Number.NEGATIVE_INFINITY;
+  private writtenAtMs = Number.NEGATIVE_INFINITY;
   private dueMs = 0;
 
   constructor(
@@ -36,7 +36,7 @@ export class LivenessMarkWriter {
 
   reset(): void {
     this.last = null;
-    this.writtenMs = Number.NEGATIVE_INFINITY;
+    this.writtenAtMs = Number.NEGATIVE_INFINITY;
     this.dueMs = 0;
   }
 
@@ -62,12 +62,12 @@ export class LivenessMarkWriter {
     const nowMs = clock.monotonicMs();
     const isActive = nowMs - logUploadedMs < tuning.markMs / 4;
     // A clone's retention respects a mark only for one period of maintenance.
-    const isNeeded = !isActive || nowMs - this.writtenMs >= tuning.maintenanceMs / 2;
+    const isNeeded = !isActive || nowMs - this.writtenAtMs >= tuning.maintenanceMs / 2;
     if (isNeeded && tip !== null) {
       const previous = this.last;
       const { zxid = 0, timeMs = 0 } = archived ?? {};
       this.last = await this.writer.putIndex({ kind: 'mark', from: tip, to: tip, zxid, timeMs });
-      this.writtenMs = nowMs;
+      this.writtenAtMs = nowMs;
       // Maintenance removes it otherwise, and reports a store that forbids deletes.
       if (previous !== null) objects.store.remove(previous.key).catch(() => {});
     }

@@ -48,14 +48,14 @@ export class ResumePointFile {
   private isBusy = false;
   private isStopped = false;
   /** Monotonic time of the start, or of the last change of the file. */
-  private changedMs: number;
+  private changedAtMs: number;
 
   constructor(options: UploadOptions, progress: UploadProgress, onFailure: (error: Error) => void) {
     this.options = options;
     this.progress = progress;
     this.onFailure = onFailure;
     this.snapshotSlot = options.source.storage.snapshots.newestSlot;
-    this.changedMs = options.clock.monotonicMs();
+    this.changedAtMs = options.clock.monotonicMs();
   }
 
   /** Gives `progress` what the file has. Call it after the first checkpoint of `progress`. */
@@ -96,7 +96,7 @@ export class ResumePointFile {
     if (newestSlot !== this.snapshotSlot && isAtRisk) this.isWanted = true;
     this.snapshotSlot = newestSlot;
     const isOutdated = saved === null ? progress.tip === null : !sameTip(saved.tip, progress.tip);
-    const isSettled = clock.monotonicMs() - this.changedMs >= SETTLE_MS;
+    const isSettled = clock.monotonicMs() - this.changedAtMs >= SETTLE_MS;
     if (!this.isWanted && !(isOutdated && isSettled)) return;
     const keeps = this.isWanted || isAtRisk || progress.tip === null;
     this.isWanted = false;
@@ -105,7 +105,7 @@ export class ResumePointFile {
       .catch((error: unknown) => this.onFailure(errorOf(error)))
       .finally(() => {
         this.isBusy = false;
-        this.changedMs = clock.monotonicMs();
+        this.changedAtMs = clock.monotonicMs();
       });
   }
 

@@ -19,7 +19,7 @@ export class FetchBackoff {
   /** When the current pause began. */
   private sinceMs = 0;
   /** When the free disk space was last checked. */
-  private checkedMs = 0;
+  private checkedAtMs = 0;
   /** The last failure for lack of space in this round. */
   private spaceError: DiskError | null = null;
 
@@ -51,8 +51,8 @@ export class FetchBackoff {
   checkSpace(): void {
     const error = this.spaceError;
     const nowMs = this.io.nowMs();
-    if (!(error instanceof SnapshotSpaceError) || nowMs - this.checkedMs < SPACE_CHECK_MS) return;
-    this.checkedMs = nowMs;
+    if (!(error instanceof SnapshotSpaceError) || nowMs - this.checkedAtMs < SPACE_CHECK_MS) return;
+    this.checkedAtMs = nowMs;
     const endIf = (fits: boolean): void => {
       if (fits && this.spaceError === error) this.sinceMs = Number.NEGATIVE_INFINITY;
     };

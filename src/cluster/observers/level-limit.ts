@@ -7,7 +7,7 @@ export class FeatureLevelLimit {
   private readonly io: PeerIo;
   /** For each level, when the limit to it ends. */
   private readonly untilMs = new Map<number, number>();
-  private warnedMs = Number.NEGATIVE_INFINITY;
+  private warnedAtMs = Number.NEGATIVE_INFINITY;
 
   constructor(io: PeerIo) {
     this.io = io;
@@ -31,8 +31,8 @@ export class FeatureLevelLimit {
   limitForObserver(level: number, from: string): void {
     this.limitTo(level);
     const { logger, nowMs } = this.io;
-    if (nowMs() - this.warnedMs < WARN_EVERY_MS) return;
-    this.warnedMs = nowMs();
+    if (nowMs() - this.warnedAtMs < WARN_EVERY_MS) return;
+    this.warnedAtMs = nowMs();
     logger.warn({ from }, 'an older dynamic observer holds back the feature level; upgrade it');
   }
 }

@@ -39,7 +39,7 @@ export class MembershipReconciler {
   /** A cache of the server lines in each peer's hello. */
   private readonly decoded = new WeakMap<Hello, ServerLines | null>();
   /** When this server proposed to replace each voter. */
-  private readonly replacedMs = new Map<number, number>();
+  private readonly replacedAtMs = new Map<number, number>();
   /** Since when each disconnected voter has been absent. */
   private absentSinceMs = new Map<number, number>();
   /** The id of a replaced voter that is still catching up, or null. */
@@ -71,7 +71,7 @@ export class MembershipReconciler {
   }
 
   hasReplaced(serverId: number): boolean {
-    return this.replacedMs.has(serverId);
+    return this.replacedAtMs.has(serverId);
   }
 
   private tick(): void {
@@ -179,7 +179,7 @@ export class MembershipReconciler {
     const id = this.catchingUp;
     if (id === null) return false;
     const server = servers.get(id);
-    const waitedMs = this.options.replica.clock.monotonicMs() - (this.replacedMs.get(id) ?? 0);
+    const waitedMs = this.options.replica.clock.monotonicMs() - (this.replacedAtMs.get(id) ?? 0);
     const { replacedConnectMs, replacedCatchUpMs } = this.options.self.peerIo.timeouts.configured;
     const limitMs = server === undefined ? replacedConnectMs : replacedCatchUpMs;
     if (server?.isSynced === true || waitedMs > limitMs) this.catchingUp = null;
@@ -197,7 +197,7 @@ export class MembershipReconciler {
       return;
     }
     this.catchingUp = step.serverId;
-    this.replacedMs.set(step.serverId, replica.clock.monotonicMs());
+    this.replacedAtMs.set(step.serverId, replica.clock.monotonicMs());
     logger.warn({ server: step.serverId }, 'admitting a voter with a new data directory');
   }
 

@@ -79,7 +79,7 @@ export class OutageEndDetector {
   private readonly options: OutageEndDetectorOptions;
   private stopProbe: (() => void) | null = null;
   /** `frames.heardMs` when the last probe began. Each silence is probed once. */
-  private probedMs: number | null = null;
+  private probedAtMs: number | null = null;
 
   constructor(options: OutageEndDetectorOptions) {
     this.options = options;
@@ -89,8 +89,8 @@ export class OutageEndDetector {
   check(nowMs: number): void {
     const { io, clock, address, frames, silenceMs, onReturned } = this.options;
     const { heardMs } = frames;
-    if (nowMs - heardMs <= silenceMs || heardMs === this.probedMs) return;
-    this.probedMs = heardMs;
+    if (nowMs - heardMs <= silenceMs || heardMs === this.probedAtMs) return;
+    this.probedAtMs = heardMs;
     const hasDelivered = (): boolean => frames.heardMs !== heardMs;
     // Each direction has its own backoff, so what arrives does not show that sending works again.
     const judge = (lostAttempts: number): void => {

@@ -49,7 +49,7 @@ export class DiskWriteQueue {
   private done = 0;
   /** The number of writes merged into the call in flight, or 0. */
   private inFlight = 0;
-  private startedMs = 0;
+  private startedAtMs = 0;
   /** How long the last completed call took. */
   lastTookMs = 0;
   /** The part of that time that counts against the disk. */
@@ -94,7 +94,7 @@ export class DiskWriteQueue {
   /** How long the call in flight has taken so far. A suspension looks like a stalled disk. */
   get waitedMs(): number {
     if (this.suspendedSinceMs !== null) return this.clock.monotonicMs() - this.suspendedSinceMs;
-    return this.inFlight === 0 ? 0 : this.clock.monotonicMs() - this.startedMs;
+    return this.inFlight === 0 ? 0 : this.clock.monotonicMs() - this.startedAtMs;
   }
 
   /** The part of `waitedMs` that counts against the disk. */
@@ -158,11 +158,11 @@ export class DiskWriteQueue {
     }
     this.append = null;
     this.inFlight = 1;
-    this.startedMs = this.clock.monotonicMs();
+    this.startedAtMs = this.clock.monotonicMs();
     if (first.kind === 'append') this.appendAll();
     else if (first.kind === 'state') this.store.saveState(first.state, this.onDone);
     else this.store.adopt({ ...first, decidedSlot: first.decided }, this.onDone);
-    this.stopwatch.start(this.startedMs);
+    this.stopwatch.start(this.startedAtMs);
   }
 
   private appendAll(): void {
@@ -178,7 +178,7 @@ export class DiskWriteQueue {
       count++;
     }
     this.inFlight = count;
-    this.append = { startedMs: this.startedMs, bytes };
+    this.append = { startedMs: this.startedAtMs, bytes };
     this.store.append(entries, decided, this.onDone);
   }
 
@@ -197,7 +197,7 @@ export class DiskWriteQueue {
     this.earlierDiskMs[0] = this.earlierDiskMs[1] as number;
     this.earlierDiskMs[1] = this.lastDiskMs;
     this.lastDiskMs = this.stopwatch.stop(this.lastEndMs);
-    this.lastTookMs = this.lastEndMs - this.startedMs;
+    this.lastTookMs = this.lastEndMs - this.startedAtMs;
     this.inFlight = 0;
     const { append } = this;
     if (append !== null) this.recentAppends.record(this.lastDiskMs, this.lastEndMs);

@@ -52,7 +52,7 @@ export class TreeShrinkScheduler {
   /** The tree's largest size since memory was last returned. */
   private peakBytes: number;
   private isFarBelowPeak = false;
-  private returnedMs = Number.NEGATIVE_INFINITY;
+  private returnedAtMs = Number.NEGATIVE_INFINITY;
   /** How long the current pass has waited for scans. */
   private scansMs = 0;
 
@@ -103,9 +103,9 @@ export class TreeShrinkScheduler {
     this.isFarBelowPeak = this.peakBytes - tree.bytesUsed >= bytesMin;
     // Waits for a snapshot that this check requests, which frees the buffers of the last load.
     if (!wasFarBelowPeak || !this.isFarBelowPeak || snapshotter.isWriting) return;
-    if (nowMs - this.returnedMs < RETURN_PAUSE_MS) return;
+    if (nowMs - this.returnedAtMs < RETURN_PAUSE_MS) return;
     this.peakBytes = tree.bytesUsed;
-    this.returnedMs = nowMs;
+    this.returnedAtMs = nowMs;
     void releaseMemory?.();
   }
 

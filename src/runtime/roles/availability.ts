@@ -66,7 +66,7 @@ export class EnsembleAvailability implements Availability {
   private readonly options: AvailabilityOptions;
   private readonly lag: LagMonitor;
   private leaderlessChecks = 0;
-  private lostLeaderMs: number | null;
+  private lostLeaderAtMs: number | null;
   private readOnly = false;
   private refusing = false;
   private checks = 0;
@@ -91,7 +91,7 @@ export class EnsembleAvailability implements Availability {
       // Beyond `syncLimit` a member holds its clients' requests. A dynamic observer does not.
       limitMs: options.isDynamic ? writeDelayMs : syncLimitMs,
     });
-    this.lostLeaderMs = options.clock.monotonicMs();
+    this.lostLeaderAtMs = options.clock.monotonicMs();
   }
 
   get mode(): ServerMode {
@@ -266,7 +266,7 @@ export class EnsembleAvailability implements Availability {
     const { clock, ensemble, tickTimeMs, logger, replica } = this.options;
     const { startWaitState } = this;
     if (replica.paxos.status.leaderId !== null || startWaitState === 'hears-leader') {
-      this.lostLeaderMs = null;
+      this.lostLeaderAtMs = null;
       if (!this.readOnly) return;
       this.readOnly = false;
       logger.info(
@@ -277,10 +277,10 @@ export class EnsembleAvailability implements Availability {
       return;
     }
     const nowMs = clock.monotonicMs();
-    if (this.lostLeaderMs === null || startWaitState === 'reaches-quorum')
-      this.lostLeaderMs = nowMs;
+    if (this.lostLeaderAtMs === null || startWaitState === 'reaches-quorum')
+      this.lostLeaderAtMs = nowMs;
     if (!ensemble.readOnlyMode || this.readOnly) return;
-    if (nowMs - this.lostLeaderMs < Math.max(READ_ONLY_AFTER_MS, tickTimeMs)) return;
+    if (nowMs - this.lostLeaderAtMs < Math.max(READ_ONLY_AFTER_MS, tickTimeMs)) return;
     this.readOnly = true;
     logger.warn({}, 'no leader: entering read-only mode');
   }

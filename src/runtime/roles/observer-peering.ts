@@ -58,7 +58,7 @@ export class ObserverPeering implements Peering {
   private readonly slowness: SlownessMonitor;
   private gossip: GossipAgent | null = null;
   private stops: (() => void)[] = [];
-  private startedMs = 0;
+  private startedAtMs = 0;
   /** The upstream voter's last decided slot, and when a tick first saw it. */
   private progress = { slot: 0, atMs: Number.NEGATIVE_INFINITY };
   private isDiscovering = false;
@@ -168,7 +168,7 @@ export class ObserverPeering implements Peering {
   start(replica: Replica, config: ServerConfig, gossip: GossipAgent | null): void {
     const { clock } = this.options.io;
     this.replica = replica;
-    this.startedMs = clock.monotonicMs();
+    this.startedAtMs = clock.monotonicMs();
     this.gossip = gossip;
     const { role, storage, io } = this.options;
     const { listener } = role;
@@ -245,7 +245,7 @@ export class ObserverPeering implements Peering {
    */
   private fetch(from: number): void {
     const { clock } = this.options.io;
-    const isEarly = clock.monotonicMs() - this.startedMs < FIND_MS_MAX;
+    const isEarly = clock.monotonicMs() - this.startedAtMs < FIND_MS_MAX;
     if (this.gossip !== null && isEarly && !this.hasTree) return;
     this.fetcher.start(this.neighbours().length > 0 ? ANY : from);
   }

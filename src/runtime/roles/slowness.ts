@@ -16,21 +16,21 @@ export class SlownessMonitor {
   private readonly nowMs: () => number;
   private readonly links = new Map<number, { bytesPerMs: number; measuredMs: number }>();
   private windowMs: number;
-  private tickedMs: number;
+  private tickedAtMs: number;
   private waitedMs = 0;
   /** The share of the last window by which the consensus timer was late. */
   private waitedShare = 0;
 
   constructor(nowMs: () => number) {
     this.nowMs = nowMs;
-    this.windowMs = this.tickedMs = nowMs();
+    this.windowMs = this.tickedAtMs = nowMs();
   }
 
   /** Call it from the consensus timer, which has planned to wait for this many ticks. */
   tick(ticks = 1): void {
     const nowMs = this.nowMs();
-    this.waitedMs += Math.min(nowMs - this.tickedMs - ticks * TICK_MS, PAUSE_MS_MAX);
-    this.tickedMs = nowMs;
+    this.waitedMs += Math.min(nowMs - this.tickedAtMs - ticks * TICK_MS, PAUSE_MS_MAX);
+    this.tickedAtMs = nowMs;
     for (const [id, { measuredMs }] of this.links) {
       if (nowMs - measuredMs >= RESET_INTERVAL_MS) this.links.delete(id);
     }

@@ -49,7 +49,7 @@ export class LateZooKeeperWriteDetector {
   private readonly directory: string;
   private readonly advice: string;
   private readonly appendDetector: LogAppendDetector;
-  private readonly loggedMs = new Map<string, number>();
+  private readonly loggedAtMs = new Map<string, number>();
   private cancel: (() => void) | null = null;
   private isStopped = false;
 
@@ -110,8 +110,8 @@ export class LateZooKeeperWriteDetector {
 
   private log(level: 'warn' | 'error', message: string, fields: Record<string, string>): void {
     const nowMs = this.io.clock.monotonicMs();
-    if (nowMs - (this.loggedMs.get(message) ?? Number.NEGATIVE_INFINITY) < LOG_EVERY_MS) return;
-    this.loggedMs.set(message, nowMs);
+    if (nowMs - (this.loggedAtMs.get(message) ?? Number.NEGATIVE_INFINITY) < LOG_EVERY_MS) return;
+    this.loggedAtMs.set(message, nowMs);
     this.io.logger[level](fields, message);
   }
 }

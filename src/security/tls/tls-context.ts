@@ -65,7 +65,7 @@ export class TlsContext {
   /** Of the files that were last read, and of those in use. */
   private fingerprint: string;
   private loadedFingerprint: string;
-  private warnedMs = Number.NEGATIVE_INFINITY;
+  private warnedAtMs = Number.NEGATIVE_INFINITY;
   private readonly reloader = new FileReloader(
     () => this.loadIfChanged(),
     (reason) => this.logFailure(reason),
@@ -136,7 +136,7 @@ export class TlsContext {
     this.loadedFingerprint = files.fingerprint;
     this.reloader.succeeded();
     this.onReloaded();
-    this.warnedMs = Number.NEGATIVE_INFINITY;
+    this.warnedAtMs = Number.NEGATIVE_INFINITY;
     const fields = { path: config.keyStore.path, expires: material.certificate.validTo };
     io.logger.info(fields, 'TLS certificates reloaded');
     this.checkNames();
@@ -165,9 +165,10 @@ export class TlsContext {
     const { subject, validTo } = this.material.firstToExpire;
     const nowMs = clock.wallMs();
     const leftMs = this.expiresAtMs - nowMs;
-    const hasJustExpired = leftMs < 0 && this.warnedMs <= this.expiresAtMs;
-    if (nowMs < this.renewalDueAtMs || (nowMs - this.warnedMs < DAY_MS && !hasJustExpired)) return;
-    this.warnedMs = nowMs;
+    const hasJustExpired = leftMs < 0 && this.warnedAtMs <= this.expiresAtMs;
+    if (nowMs < this.renewalDueAtMs || (nowMs - this.warnedAtMs < DAY_MS && !hasJustExpired))
+      return;
+    this.warnedAtMs = nowMs;
     const fields = { path: this.config.keyStore.path, subject, expires: validTo };
     if (leftMs < 0) logger.error(fields, 'TLS certificate has expired; replace it');
     else logger.warn(fields, 'TLS certificate expires soon; replace it');

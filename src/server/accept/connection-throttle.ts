@@ -10,16 +10,16 @@ export class ConnectionThrottle {
   private readonly options: ConnectionThrottleLimits;
   private readonly random: () => number;
   private tokens: number;
-  private filledMs: number;
-  private adaptedMs: number;
+  private filledAtMs: number;
+  private adaptedAtMs: number;
 
   /** `random` returns numbers from 0 up to, but not including, 1. */
   constructor(options: ConnectionThrottleLimits, nowMs: number, random: () => number) {
     this.options = options;
     this.random = random;
     this.tokens = options.tokens;
-    this.filledMs = nowMs;
-    this.adaptedMs = nowMs;
+    this.filledAtMs = nowMs;
+    this.adaptedAtMs = nowMs;
   }
 
   /** The number of tokens missing from a full bucket. */
@@ -44,8 +44,8 @@ export class ConnectionThrottle {
   /** Only whole intervals add tokens. The remainder carries over. */
   private fill(nowMs: number): void {
     const { tokens, fillTimeMs, fillCount } = this.options;
-    const intervals = Math.floor((nowMs - this.filledMs) / fillTimeMs);
-    this.filledMs += intervals * fillTimeMs;
+    const intervals = Math.floor((nowMs - this.filledAtMs) / fillTimeMs);
+    this.filledAtMs += intervals * fillTimeMs;
     this.tokens = Math.min(tokens, this.tokens + intervals * fillCount);
   }
 
@@ -57,8 +57,8 @@ export class ConnectionThrottle {
 
   private adapt(needed: number, nowMs: number): void {
     const { tokens, freezeTimeMs, dropIncrease, dropDecrease, decreaseRatio } = this.options;
-    if (nowMs - this.adaptedMs < freezeTimeMs) return;
-    this.adaptedMs = nowMs;
+    if (nowMs - this.adaptedAtMs < freezeTimeMs) return;
+    this.adaptedAtMs = nowMs;
     if (this.tokens < needed) {
       this.dropProbability = Math.min(1, this.dropProbability + dropIncrease);
     } else if (this.tokens > tokens * decreaseRatio) {

@@ -55,7 +55,7 @@ export class ConnectHandshake {
   /** Clients before 3.4 leave the read-only byte out, and get a response without it. */
   private readOnlyByte = false;
   private acceptsReadOnly = false;
-  private askedMs = 0;
+  private askedAtMs = 0;
   /** An operator request is being answered; further input is ignored. */
   isOperator = false;
   /** The same for a `WordResponse`. */
@@ -154,7 +154,7 @@ export class ConnectHandshake {
       caller.close();
       return;
     }
-    this.askedMs = caller.nowMs;
+    this.askedAtMs = caller.nowMs;
     const { authenticator } = caller.context;
     caller.identities = authenticator.withCertificate(caller.identities, caller.certificate);
     const lastZxidSeen = reader.i64();
@@ -259,7 +259,7 @@ export class ConnectHandshake {
     this.attachment = attachment;
     if (attachment?.generation === 1) {
       caller.lastOpcode = Op.createSession;
-      caller.replies.recordSessionCreated(this.askedMs);
+      caller.replies.recordSessionCreated(this.askedAtMs);
     }
     this.respond(attachment, false);
   }

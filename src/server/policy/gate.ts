@@ -76,12 +76,12 @@ export class TenantGate implements Meter, Waiter, HeldConnection {
   /** The connection has opened its session, and has not yet paid its tenant for that. */
   private owesSession = false;
   /** Null unless the connection has opened a new session under a policy. */
-  private openedMs: number | null = null;
+  private openedAtMs: number | null = null;
   /** Who has opened the session, until its first request. */
   private silentSource: string | null = null;
   /** What it was last reported to wait for, and its delays since. */
   private reported: RateLimitQueue | GrowthThrottle | null = null;
-  private reportedMs = 0;
+  private reportedAtMs = 0;
   private reportedPath = '';
   private unreported = 0;
 
@@ -129,7 +129,7 @@ export class TenantGate implements Meter, Waiter, HeldConnection {
     // A certificate tells a named tenant from the others at its address.
     this.silentSource = `${tenant?.name} ${remoteAddress}`;
     const delayMs = context.accounts.silentSessions.delayMs(this.silentSource, timeoutMs, nowMs);
-    this.openedMs = nowMs + delayMs;
+    this.openedAtMs = nowMs + delayMs;
     return delayMs;
   }
 
@@ -164,7 +164,7 @@ export class TenantGate implements Meter, Waiter, HeldConnection {
     const { caller } = this;
     if (this.growth === null && caller.context.accounts.throttles.isEmpty) return null;
     if (operationOf(opcode).kind !== 'write' || caller.attachment === null) return null;
-    this.growth ??= new GrowthGate(caller, this.openedMs);
+    this.growth ??= new GrowthGate(caller, this.openedAtMs);
     const throttled = this.growth.examine(opcode, bytes, from, to);
     // The estimate is exact only after the connection's earlier writes, whose replies wake it.
     if (throttled?.throttle.isDryRun === false && caller.pending.count > 0)
@@ -187,7 +187,7 @@ export class TenantGate implements Meter, Waiter, HeldConnection {
     const { caller } = this;
     const { tenant, context } = caller;
     if (tenant === null || tenant.isOperator) return rules;
-    const growth = this.growth ?? new GrowthGate(caller, this.openedMs);
+    const growth = this.growth ?? new GrowthGate(caller, this.openedAtMs);
     const withAllowances = (limit: SubtreeLimit): SubtreeLimit => {
       const throttles = context.accounts.throttles.of(limit.path);
       const entries = throttles.map((throttle) => [
@@ -335,7 +335,7 @@ export class TenantGate implements Meter, Waiter, HeldConnection {
     if (writes === null) return;
     const nowMs = context.accounts.clock.monotonicMs();
     // A client that has given up waiting got no session, and must not prolong the delay.
-    if (nowMs < (this.openedMs ?? 0)) return;
+    if (nowMs < (this.openedAtMs ?? 0)) return;
     if (writes.bucket.hasToken(nowMs)) writes.bucket.spend(SESSION_TOKENS);
     if (!tenant.isDryRun) context.accounts.silentSessions.ended(this.silentSource, nowMs);
   }
@@ -370,7 +370,7 @@ export class TenantGate implements Meter, Waiter, HeldConnection {
     const { accounts, policyMonitor } = this.caller.context;
     const nowMs = accounts.clock.monotonicMs();
     this.unreported += count;
-    if (limit === this.reported && nowMs - this.reportedMs < REPORT_EVERY_MS) return;
+    if (limit === this.reported && nowMs - this.reportedAtMs < REPORT_EVERY_MS) return;
     const { name: tenant, isDryRun } = this.account.tenant;
     const what =
       limit instanceof GrowthThrottle
@@ -386,7 +386,7 @@ export class TenantGate implements Meter, Waiter, HeldConnection {
     }
     policyMonitor.delayed({ ...what, path: this.reportedPath }, this.caller, this.unreported);
     this.reported = limit;
-    this.reportedMs = nowMs;
+    this.reportedAtMs = nowMs;
     this.unreported = 0;
   }
 

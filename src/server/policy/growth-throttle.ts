@@ -60,7 +60,7 @@ export class GrowthThrottle implements WaitQueue {
   private readonly burst: number;
   private readonly perMs: number;
   private ceiling: number = Number.POSITIVE_INFINITY;
-  private measuredMs = 0;
+  private measuredAtMs = 0;
   /** The highest usage of about the last `REFUND_MS`. */
   private peak = 0;
   private peakMs = 0;
@@ -98,12 +98,12 @@ export class GrowthThrottle implements WaitQueue {
       this.peak = this.used;
       this.peakMs = nowMs;
     }
-    const risen = this.ceiling + (nowMs - this.measuredMs) * this.perMs;
+    const risen = this.ceiling + (nowMs - this.measuredAtMs) * this.perMs;
     const saved = nowMs - this.savingMs < REFUND_MS ? this.savingFor : 0;
     const top = Math.max(this.threshold, this.peak) + this.burst + saved;
     // Operators are not slowed, and what they add must not stop all others for an hour.
     this.ceiling = Math.max(Math.min(risen, top), this.used - this.burst);
-    this.measuredMs = nowMs;
+    this.measuredAtMs = nowMs;
     if (this.peak + this.inFlight < this.threshold) this.tallies = this.crossSessionGrowth = null;
   }
 
@@ -144,7 +144,7 @@ export class GrowthThrottle implements WaitQueue {
       // The burst may never cover so large a write, so `measure` lets the ceiling rise further.
       if (growth > reserve && rank <= this.firstRank) {
         this.savingFor = growth;
-        this.savingMs = this.measuredMs;
+        this.savingMs = this.measuredAtMs;
       }
       return 'slowed';
     }
@@ -158,7 +158,7 @@ export class GrowthThrottle implements WaitQueue {
   rankOf({ session, newcomer }: GrowthSource, growth: number): number {
     const tally = this.tallies?.get(session);
     const isPaid = (tally?.credit ?? 0) >= growth && this.used + growth <= this.ceiling;
-    const inherited = newcomer && this.crossSessionGrowth?.inheritedBy(newcomer, this.measuredMs);
+    const inherited = newcomer && this.crossSessionGrowth?.inheritedBy(newcomer, this.measuredAtMs);
     return isPaid ? 0 : (inherited ?? 0) + (tally?.grown ?? 0) + growth;
   }
 

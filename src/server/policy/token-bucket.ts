@@ -4,14 +4,14 @@ const WINDOW_MS = 1_000;
 export class TokenBucket {
   tokens: number;
   private perSecond: number;
-  private filledMs: number;
+  private filledAtMs: number;
   private windowMs: number;
   private windowTokens = 0;
   private lastRate = 0;
 
   constructor(perSecond: number, nowMs: number) {
     this.perSecond = this.tokens = perSecond;
-    this.filledMs = this.windowMs = nowMs;
+    this.filledAtMs = this.windowMs = nowMs;
   }
 
   /** Keeps the balance, so that applying a policy again grants no burst. */
@@ -22,7 +22,7 @@ export class TokenBucket {
   }
 
   hasToken(nowMs: number): boolean {
-    if (nowMs > this.filledMs) this.refill(nowMs);
+    if (nowMs > this.filledAtMs) this.refill(nowMs);
     return this.tokens >= 1;
   }
 
@@ -49,9 +49,9 @@ export class TokenBucket {
   }
 
   private refill(nowMs: number): void {
-    const earned = ((nowMs - this.filledMs) * this.perSecond) / 1_000;
+    const earned = ((nowMs - this.filledAtMs) * this.perSecond) / 1_000;
     this.tokens = Math.min(this.tokens + earned, this.perSecond);
-    this.filledMs = nowMs;
+    this.filledAtMs = nowMs;
     if (nowMs - this.windowMs < WINDOW_MS) return;
     this.lastRate = (this.windowTokens * 1_000) / (nowMs - this.windowMs);
     this.windowMs = nowMs;

@@ -107,15 +107,15 @@ export class SubtreeUseRecorder implements UseBudget {
   second = 0;
   nodes = 0;
   private readonly clock: Clock;
-  private readonly startedMs: number;
+  private readonly startedAtMs: number;
   private readonly clients = new Map<string, ClientUseRecord>();
-  private tickedMs: number;
+  private tickedAtMs: number;
   private droppedAt: number | null = null;
   private expiredAt = 0;
 
   constructor(clock: Clock) {
     this.clock = clock;
-    this.startedMs = this.tickedMs = clock.monotonicMs();
+    this.startedAtMs = this.tickedAtMs = clock.monotonicMs();
   }
 
   /** Null for an operator, whom no policy restricts, and while the record is full. */
@@ -162,9 +162,9 @@ export class SubtreeUseRecorder implements UseBudget {
   /** Call it about once a second. */
   tick(connections: Iterable<User>): void {
     const nowMs = this.clock.monotonicMs();
-    const seconds = Math.max((nowMs - this.tickedMs) / 1_000, 1);
-    this.tickedMs = nowMs;
-    this.second = Math.floor((nowMs - this.startedMs) / 1_000);
+    const seconds = Math.max((nowMs - this.tickedAtMs) / 1_000, 1);
+    this.tickedAtMs = nowMs;
+    this.second = Math.floor((nowMs - this.startedAtMs) / 1_000);
     for (const connection of connections) {
       const client = connection.phase === 'ready' ? connection.knownUse : null;
       if (client === null) continue;
@@ -206,7 +206,7 @@ export class SubtreeUseRecorder implements UseBudget {
       clients: detail === 'all' ? this.uses(connections, ephemerals) : [],
       restrictions,
       reachMs: Math.min(
-        Math.floor(this.clock.monotonicMs() - this.startedMs),
+        Math.floor(this.clock.monotonicMs() - this.startedAtMs),
         1_000 * KEEP_SECONDS,
       ),
       droppedAgoMs: this.droppedAt === null ? (omitted[0]?.agoMs ?? null) : agoMs(this.droppedAt),

@@ -36,7 +36,7 @@ export class UndoHistory {
   private readonly times = new WeakMap<SnapshotInfo, number | null>();
   /** Stands in for the time of a first state, which has none. */
   private firstEntryMs: number | null = null;
-  private readonly openedMs: number;
+  private readonly openedAtMs: number;
   /** The last slot of the newest segment that was found corrupt or missing. */
   private brokenSlot = 0;
   /** Likewise, as of the latest listing of the directory. A file may be moved back. */
@@ -48,7 +48,7 @@ export class UndoHistory {
     this.log = log;
     this.countMax = retainCountOf(parts.options);
     this.endSlot = endSlot;
-    this.openedMs = parts.options.clock.wallMs();
+    this.openedAtMs = parts.options.clock.wallMs();
   }
 
   /** How many of the newest snapshots are not history. */
@@ -206,7 +206,7 @@ export class UndoHistory {
 
   private timeOf(info: SnapshotInfo | null): number | null {
     const timeMs = info === null ? 0 : (this.times.get(info) ?? null);
-    return timeMs === 0 ? (this.firstEntryMs ?? this.openedMs) : timeMs;
+    return timeMs === 0 ? (this.firstEntryMs ?? this.openedAtMs) : timeMs;
   }
 
   private pointOf(info: SnapshotInfo | null): UndoHistoryPoint {
