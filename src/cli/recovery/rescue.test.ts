@@ -18,7 +18,9 @@ it('brings the number of the server along, unless there is another one', async (
     ['new', '2\n'],
     ['other', '3\n'],
   ] as const) {
-    expect(await rescueInto(name)).toMatchObject({ code: 0 });
+    const { code, out } = await rescueInto(name);
+    expect(code).toBe(0);
+    expect(out).toContain('start all servers with the same server lines');
     expect(readFileSync(`${directory}/${name}/myid`, 'utf8')).toBe(id);
   }
   await run.end();

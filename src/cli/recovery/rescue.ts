@@ -77,8 +77,8 @@ export async function runRescue(
     );
   }
   terminal.out(
-    'Start a server on the new directory with only its own server line and standaloneEnabled=false.\n' +
-      'Then add the other servers. Old members that have no later writes set their data aside and join.\n',
+    'The new directory holds the data of a standalone server. To grow it into an ensemble,\n' +
+      'move the data of the other servers away, keep their myid, and start all servers with the same server lines.\n',
   );
   return ExitCode.ok;
 }
