@@ -318,12 +318,12 @@ export class PeerAdmission implements AdmissionGate {
     had: Watermark,
   ): void {
     const { addressBook, conflictsAt, logger } = this.options;
-    const note: CheckedWelcome = {
+    const checked: CheckedWelcome = {
       ...decodeWelcomeExtra(new Reader(welcome.extra)),
       claim: 'none',
     };
-    this.welcomes.set(welcome, note);
-    const { remembered, used } = note;
+    this.welcomes.set(welcome, checked);
+    const { remembered, used } = checked;
     addressBook.learnFrom(used);
     if (
       remembered === null ||
@@ -331,12 +331,12 @@ export class PeerAdmission implements AdmissionGate {
       !rollbacks.isClaim(remembered, had)
     )
       return;
-    note.claim = 'comparing';
+    checked.claim = 'comparing';
     this.comparisons++;
     void conflictsAt(id, welcome.address).then((conflicts) => {
       this.comparisons--;
       if (this.running === null) return;
-      note.claim = conflicts ? 'conflicting' : 'none';
+      checked.claim = conflicts ? 'conflicting' : 'none';
       if (conflicts) logger.error({ peer: id }, CONFLICTING_HISTORY);
       else rollbacks.believe(id, remembered, had);
       this.changed(id);
@@ -389,11 +389,11 @@ export class PeerAdmission implements AdmissionGate {
     if (caller.process === undefined) addressBook.vouchedBy(null);
     const welcome = connections().welcomeOf(id);
     const isSame = welcome !== null && processName(welcome) === processName(caller);
-    const note = isSame ? this.welcomes.get(welcome) : undefined;
-    const used = peer.report?.used ?? note?.used;
+    const checked = isSame ? this.welcomes.get(welcome) : undefined;
+    const used = peer.report?.used ?? checked?.used;
     if (used !== undefined) peer.isOwn ||= !addressBook.isForeign(id, used);
-    peer.isConflicting ||= note?.claim === 'conflicting';
-    const isFit = peer.isOwn === true && !peer.isConflicting && note?.claim !== 'comparing';
+    peer.isConflicting ||= checked?.claim === 'conflicting';
+    const isFit = peer.isOwn === true && !peer.isConflicting && checked?.claim !== 'comparing';
     const isCounted = isFit && this.duplicateIds.isVerified(id, caller);
     if (isCounted === peer.isCounted) return false;
     peer.isCounted = isCounted;
