@@ -7,7 +7,7 @@ import { type FrameHandler, type FrameStream, FrameType } from './transport/fram
 import { type Greeting, Purpose } from './transport/hello.ts';
 import { PeerRpcClient, type RpcResult } from './transport/peer-rpc-client.ts';
 
-/** A question may take a second of measuring. */
+/** The time limit of a question. The peer may spend a second of it on measuring. */
 const TIMEOUT_MS = 3_000;
 
 export interface QuestionSender {

@@ -33,7 +33,7 @@ export type Expiring = 'proposed' | 'noSession' | 'notLeading';
 
 /** The `sessionLow` that distinguishes an age reset's mark from a chunk's. */
 export const AGES_MARK = 1;
-/** Apply can pause only between commands. */
+/** The most session ages in one command, because apply can pause only between commands. */
 const AGES_PER_COMMAND = 512;
 /** In the units of `Work`. Most of it is closing the session's local connection, if any. */
 const EXPIRE_COST = 40;

@@ -40,11 +40,14 @@ import { ObjectWriter } from './writer.ts';
 /** How much longer than the interval the first standby waits, and each further one. */
 const GRACE_MS = 800;
 const RANK_MS = 600;
-/** A server that would leave a gap lets all the others go first. */
+/** The extra wait of a server that would leave a gap, so that all the others go first. */
 const GAP_GRACE_MS = 4_000;
 const RIVAL_CHECK_MS = 10_000;
 const RETRY_MS = 1_000;
-/** Listings that succeed are billed. */
+/**
+ * The pause between listings while the archive is missing. It is long, because listings that
+ * succeed are billed.
+ */
 const RETRY_MISSING_MS = 10_000;
 const UNANSWERED_MS = 10_000;
 const FAILURES_BEFORE_STANDBY = 3;

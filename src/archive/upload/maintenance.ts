@@ -19,7 +19,7 @@ import type { ObjectWriter } from './writer.ts';
 
 /** Fewer snapshots would keep much more log than the retention asks for. */
 const SNAPSHOTS_PER_RETENTION = 4;
-/** In periods of maintenance. */
+/** The least pause after a listing that was too long, in periods of maintenance. */
 const SUSPENSION_PERIODS = 12;
 
 /** What the archive lacks. */

@@ -44,9 +44,15 @@ const UNLISTED =
   'a voter connects from an unlisted address: it follows without a vote; if it has moved, update the server lines or run reconfig';
 const UNREACHED =
   'a voter does not answer at its listed address: it follows without a vote until it does';
-/** A restarted voter is verified within a round trip. */
+/**
+ * Polls (two a second) after which a voter without a vote is reported. A restarted voter is
+ * verified within a round trip.
+ */
 const POLLS_BEFORE_UNLISTED = 6;
-/** The peers have saved their new addresses by then. */
+/**
+ * Polls (two a second) after a complete move, until the former addresses are forgotten. The peers
+ * have saved their new addresses by then.
+ */
 const POLLS_AFTER_MOVE = 20;
 
 export interface PeerAdmissionOptions

@@ -8,7 +8,10 @@ import type { PeerAddressBook } from './address-book.ts';
 export const DUPLICATE_ID =
   'duplicate server id: another process runs under this id; stop the copy, or correct its myid';
 const PROBE_INTERVAL_MS = 500;
-/** A refused process dials again twice a second. */
+/**
+ * How long a duplicate is reported after its last refusal. A refused process dials again twice a
+ * second.
+ */
 const DUPLICATE_MS_MAX = 3_000;
 
 interface Sender {

@@ -28,7 +28,9 @@ import { type BootstrapSummary, serveBootstrap } from './summary.ts';
 import { sameBootstrapText } from './texts.ts';
 
 const ASK_EVERY_MS = SCHEDULE.bootstrap.periodMs;
-/** Avoids a warning for servers that are started together. */
+/**
+ * Rounds of questions between warnings. The wait avoids one for servers that are started together.
+ */
 const LOG_EVERY_ROUNDS = 10;
 
 /** How an empty replica gets its ensemble. */

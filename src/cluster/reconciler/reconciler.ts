@@ -11,7 +11,9 @@ import { plan, type ReconcilerServer, type ReconcilerStep, votersOf } from './pl
 import type { SendProbe } from './probe.ts';
 import { decodeServerLines, type ServerLines, samePeerLines } from './server-lines.ts';
 
-/** A mismatch is normal during a rolling restart. */
+/**
+ * The time before and between warnings of a wait. A mismatch is normal during a rolling restart.
+ */
 const WARN_EVERY_MS = 60_000;
 const APPLYING = 'applying the edited server lines';
 

@@ -16,7 +16,7 @@ const LASTING_MS = 2_000;
 const FORGET_MS = 30_000;
 /** Each check costs the peer a few connections. */
 const CHECK_EVERY_MS = 10_000;
-/** Peers may announce any number of addresses. */
+/** The most addresses that are tracked. Peers may announce any number of addresses. */
 const ADDRESSES_MAX = 1_024;
 
 /** The peer has taken part in a SASL handshake, which has then failed. */

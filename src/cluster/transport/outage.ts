@@ -11,7 +11,7 @@ export const PROBE_EVERY_MS = 240;
  * lost first attempt could succeed, and the outage would look like a paused peer.
  */
 const ATTEMPTS_OPEN_MAX = 4;
-/** Packet loss seldom takes this many attempts in a row. */
+/** Lost probes that prove an outage. Packet loss seldom takes this many attempts in a row. */
 const OUTAGE_ATTEMPTS = 3;
 const IGNORED: StreamHandler = { onData: () => {}, onDrain: () => {}, onClose: () => {} };
 

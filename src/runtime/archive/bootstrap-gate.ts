@@ -48,17 +48,25 @@ type BootstrapGateIo = Platform &
 
 const CHECK_EVERY_MS = 2_000;
 const JITTER_MS = 500;
-/** Longer, so that a server which checks needs no other listing. */
+/**
+ * The age at which the listing for the peers is repeated. It exceeds `CHECK_EVERY_MS`, so that a
+ * server which checks needs no other listing.
+ */
 const VIEW_EVERY_MS = 3_000;
 /** Leaves time for the next listing after a permit has expired. */
 const VIEW_MS_MAX = 10_000;
 /** A download costs more than a listing, and a corrupt object stays corrupt. */
 const RETRY_CORRUPT_MS = 60_000;
-/** An older listing may have missed an upload. */
+/**
+ * How long a check permits the creation of an ensemble. An older listing may have missed an upload.
+ */
 const PERMIT_MS_MAX = 5_000;
 const LOG_EVERY_MS = 60_000;
 const POLL_MS = 20;
-/** A server that waits for the archive asks five times a second. */
+/**
+ * How long after its last request a server counts as waiting for the archive. One that waits asks
+ * five times a second.
+ */
 const REQUEST_AGE_MS_MAX = 2_000;
 
 const UNREACHABLE =

@@ -22,7 +22,7 @@ import type { MissingFiles } from '../../storage/deleted-files/missing-file-rest
 import type { Storage } from '../../storage/storage.ts';
 import type { LastSnapshotSaver } from './last-snapshot-saver.ts';
 
-/** A check takes about thirty file system calls. */
+/** The time between checks. Each takes about thirty file system calls. */
 const CHECK_MS = 5_000;
 /** Between the steps of a repair. An `rm -r` in progress ends before the first one. */
 const REPAIR_STEP_MS = 200;

@@ -17,7 +17,7 @@ import type {
 } from '../../storage/snapshots/last-snapshot-file.ts';
 import type { Platform } from '../io.ts';
 
-/** A failed attempt may have filled the volume. */
+/** The pause after a failed attempt, which may have filled the volume. */
 const RETRY_MS = 30_000;
 
 export interface LastSnapshotSaverOptions {

@@ -21,7 +21,9 @@ import { flagsOf } from './command-flags.ts';
 import { featureLevelLogger, featureLevelMax } from './feature-level.ts';
 import { QuotaWarnings } from './quota-warnings.ts';
 
-/** A leader resends dropped entries after every heartbeat. */
+/**
+ * The least time between warnings of corrupt entries, which a leader resends after every heartbeat.
+ */
 const CORRUPTION_LOG_INTERVAL_MS = 10_000;
 
 const MESSAGE_SIZES: MessageSizes = { retainBytes: 16_777_216, chunkBytes: 1_048_576 };

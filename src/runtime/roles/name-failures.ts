@@ -2,7 +2,7 @@ import { systemCodesOf } from '../../base/error-of.ts';
 import type { Network } from '../../io/network.ts';
 
 const NAME_ERRORS = ['ENOTFOUND', 'EAI_AGAIN', 'EAI_FAIL'];
-/** Peers may announce any number of names. */
+/** The most failed host names that are kept. Peers may announce any number of names. */
 const HOSTS_MAX = 1_024;
 
 /** Keeps in `hosts` the names that did not resolve when they were last dialled. */

@@ -23,7 +23,10 @@ const CHARACTERS_PER_TURN = 65_536;
 /** The queue waits while the sink holds this much, which leaves room for all other records. */
 const BUSY_CHARACTERS = 262_144;
 const RETRY_MS = 2;
-/** A server exits within about five seconds of a signal. */
+/**
+ * How long a shutdown waits for these records. A server exits within about five seconds of a
+ * signal.
+ */
 const STOP_MS = 4_000;
 
 /**

@@ -7,7 +7,9 @@ import type { Caller } from '../caller.ts';
 import type { BackupFile } from '../services.ts';
 
 const CHECK_EVERY_MS = SCHEDULE.backupDownload.periodMs;
-/** An open snapshot keeps the log from being trimmed. */
+/**
+ * An idle download ends after this time, because an open snapshot keeps the log from being trimmed.
+ */
 const IDLE_MS_MAX = 300_000;
 
 const downloads = new WeakMap<Caller, SnapshotDownload>();

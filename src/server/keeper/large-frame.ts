@@ -14,7 +14,7 @@ const READ_TOO_LONG =
   'multiRead rejected: the request exceeds its share of memory; read fewer paths at once, or add memory';
 /** The results of a refused multi take 13 bytes each. */
 const RESULTS_MAX = 1_000_000;
-/** Enough for the first paths of a request. */
+/** How much of the frame is kept: enough for the first paths of a request. */
 const START_BYTES = 4_096;
 
 /**

@@ -17,7 +17,7 @@ const ACLS_FULL =
 /** What each kind of remedy may add to a full tree per hour. The super user has no such limit. */
 export const ALLOWANCE_BYTES = 262_144;
 const ALLOWANCE_MS = 3_600_000;
-/** Enough for an id. */
+/** The most data that a cleanup may write beside its deletions: enough for an id. */
 const MARKER_BYTES_MAX = 128;
 /** Expanding an ACL is costly, so the further distinct ones of a multi count as new. */
 const ACLS_EXAMINED_MAX = 16;

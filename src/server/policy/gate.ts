@@ -26,7 +26,9 @@ import { requestPath } from './request-path.ts';
 
 /** Keeps a refused client from opening sessions in a tight loop, and lets an old session go. */
 const SESSION_DELAY_MS = 1_000;
-/** Recording each delay would cost more than its request. */
+/**
+ * How often a connection reports its delays. Recording each delay would cost more than its request.
+ */
 const REPORT_EVERY_MS = 1_000;
 /** A session's opening and its closing are one write each. */
 const SESSION_TOKENS = 2;
