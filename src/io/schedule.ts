@@ -23,7 +23,6 @@ const TABLE = {
   corruptionRepair: { periodMs: 500 }, // Runs only after the scrubber has found corruption.
   treeShrinking: { periodMs: 2_000 },
   statusSample: { periodMs: 5_000 },
-  snapshotRetry: { periodMs: 5_000 },
   dataFiles: { periodMs: 100 }, // Sleeps for 5 s unless it repairs files.
   containerCheck: { periodMs: 60_000 }, // `znode.container.checkIntervalMs`
 

@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
-import { silentLogger } from '../io/logger.ts';
 import { SimClock } from '../io/memory/clock.ts';
 import type { State } from '../state/state.ts';
 import { snapshotBaseOf } from './restart-cost.ts';
+import { SNAPSHOTTER_DEFAULTS } from './snapshotter.test-helper.ts';
 import { type SnapshotSource, Snapshotter } from './snapshotter.ts';
 
 const MB = 1_000_000;
@@ -21,6 +21,9 @@ function setUp({ stateMb = 2000, msPerMb = 4, logMb = 150, verifyMs = 0 } = {}) 
   const storage = {
     bytesSinceSnapshot: logMb * MB,
     isSnapshotDue: () => false,
+    snapshots: { newestSlot: 0 },
+    reclaimableBytes: { snapshots: 0 },
+    spareBytes: async () => 0,
     async writeSnapshot({ slot }: { slot: number }, source: SnapshotSource) {
       const covered = this.bytesSinceSnapshot;
       const spend = async (ms: number) => {
@@ -36,14 +39,17 @@ function setUp({ stateMb = 2000, msPerMb = 4, logMb = 150, verifyMs = 0 } = {}) 
   const tree = { count: stateMb * 5_000 };
   const state = { slot: 9, operations: 0, bytesUsed: stateMb * MB, tree, beginSnapshot };
   const snapshotter = new Snapshotter({
+    ...SNAPSHOTTER_DEFAULTS,
     state: state as unknown as State,
     storage,
     clock,
-    logger: silentLogger,
     logBytesMax: 200 * MB,
     base: snapshotBaseOf(state as unknown as State, 0),
     onFatal: (error) => expect.fail(error.message),
-    onBacklog: () => seen.backlogs++,
+    position: () => {
+      seen.backlogs++;
+      return null;
+    },
   });
   const shutDown = async () => {
     const startedMs = clock.monotonicMs();
@@ -77,14 +83,14 @@ test('shutdown cancels a snapshot in progress and starts no other', async () => 
 test('shutdown waits for a snapshot that was begun after corruption was found', async () => {
   const { snapshotter, seen, shutDown } = setUp({ logMb: 200 });
   snapshotter.applied(1, hash);
-  snapshotter.requestRepair();
+  void snapshotter.ensure({ need: 'repair' });
   await shutDown();
   expect(seen.slots).toEqual([1, 9]);
 });
 
 test('a completed repair does not delay a later shutdown', async () => {
   const { snapshotter, shutDown } = setUp();
-  snapshotter.requestRepair();
+  void snapshotter.ensure({ need: 'repair' });
   snapshotter.applied(1, hash);
   await snapshotter.settled();
   expect(await shutDown()).toBe(0);
@@ -95,6 +101,8 @@ test('a snapshot follows an interval of log, and reports if another was logged m
   snapshotter.applied(1, hash);
   storage.bytesSinceSnapshot += MB;
   snapshotter.applied(2, hash);
+  // The store begins its write after `beforeWrite`.
+  await Promise.resolve();
   storage.bytesSinceSnapshot += 200 * MB;
   await snapshotter.settled();
   expect(seen).toMatchObject({ slots: [2], backlogs: 1 });

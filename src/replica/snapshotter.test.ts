@@ -1,11 +1,11 @@
 import { describe, expect, it } from 'vitest';
 import { DiskError } from '../io/disk.ts';
-import { silentLogger } from '../io/logger.ts';
 import { SimClock } from '../io/memory/clock.ts';
 import { SnapshotAbandonedError } from '../state/snapshot.ts';
 import { State } from '../state/state.ts';
 import { snapshotBaseOf } from './restart-cost.ts';
-import { Snapshotter } from './snapshotter.ts';
+import { SNAPSHOTTER_DEFAULTS } from './snapshotter.test-helper.ts';
+import { Snapshotter, type SnapshotterOptions } from './snapshotter.ts';
 
 /** A store that fails on demand, and otherwise reads the snapshot to its end. */
 class Store {
@@ -13,6 +13,9 @@ class Store {
   readonly slots: number[] = [];
   error: Error | null = null;
   isSnapshotDue = () => false;
+  readonly snapshots = { newestSlot: 0 };
+  readonly reclaimableBytes = { snapshots: 0 };
+  spareBytes = async () => 0;
 
   async writeSnapshot(
     point: { slot: number },
@@ -21,11 +24,12 @@ class Store {
     if (this.error !== null) throw this.error;
     while (source.next(262_144) !== null) await Promise.resolve();
     this.slots.push(point.slot);
+    this.snapshots.newestSlot = point.slot;
     this.bytesSinceSnapshot = 0;
   }
 }
 
-function setUp(onBacklog = (): void => {}): {
+function setUp(options: Partial<SnapshotterOptions> = {}): {
   state: State;
   store: Store;
   clock: SimClock;
@@ -37,14 +41,14 @@ function setUp(onBacklog = (): void => {}): {
   const fatal: Error[] = [];
   const state = new State({ seed: [1, 2] });
   const snapshotter = new Snapshotter({
+    ...SNAPSHOTTER_DEFAULTS,
     state,
     storage: store,
-    logger: silentLogger,
     clock,
     logBytesMax: 100,
     base: snapshotBaseOf(state, 0),
     onFatal: (error) => fatal.push(error),
-    onBacklog,
+    ...options,
   });
   return { state, store, clock, snapshotter, fatal };
 }
@@ -54,7 +58,7 @@ const HASH = new Uint8Array(32);
 it('a snapshot that a mass deletion has ended is no failure, and is written at the next slot', async () => {
   const { store, snapshotter, fatal } = setUp();
   store.error = new SnapshotAbandonedError();
-  snapshotter.request();
+  void snapshotter.ensure({ need: 'requested' });
   snapshotter.applied(1, HASH);
   await snapshotter.settled();
   expect([fatal, snapshotter.failed, snapshotter.isFailing]).toEqual([[], 0, false]);
@@ -65,37 +69,43 @@ it('a snapshot that a mass deletion has ended is no failure, and is written at t
 });
 
 it('a repair that a mass deletion has ended is repeated although no slot follows', async () => {
-  const { store, snapshotter } = setUp(() => {
-    store.error = null;
-    snapshotter.applied(2, HASH);
+  const at = { slot: 1, hash: HASH };
+  const { store, snapshotter } = setUp({
+    position: () => {
+      if (at.slot === 2) store.error = null;
+      return at;
+    },
   });
   store.error = new SnapshotAbandonedError();
-  snapshotter.requestRepair();
-  snapshotter.applied(1, HASH);
-  await snapshotter.settled();
-  await snapshotter.settled();
+  const result = snapshotter.ensure({ need: 'repair' });
+  at.slot = 2;
+  expect(await result).toBe(true);
   expect([store.slots, snapshotter.owesRepair]).toEqual([[2], false]);
 });
 
 describe('if a catch-up needs the memory of a snapshot', () => {
   /** Each snapshot ends when the test calls `finish`, unless it has been abandoned. */
   function catchingUp(cause: string) {
-    const { state, store, snapshotter } = setUp(() => snapshotter.applied(2, HASH));
+    let at: { slot: number; hash: Uint8Array } | null = null;
+    const { state, store, snapshotter } = setUp({ position: () => at });
     const write = store.writeSnapshot.bind(store);
     let resume = (): void => {};
     store.writeSnapshot = (point, source) =>
       new Promise<void>((resolve) => (resume = resolve)).then(() => write(point, source));
-    const finish = (): Promise<void> => {
+    const finish = async (): Promise<void> => {
+      // The write begins after `beforeWrite`.
+      await new Promise(setImmediate);
       resume();
       return snapshotter.settled();
     };
     store.bytesSinceSnapshot = 1_000;
     store.isSnapshotDue = () => cause === 'the volume';
-    if (cause === 'a backup') snapshotter.request();
-    if (cause === 'a peer or a repair') snapshotter.requestRepair();
+    if (cause === 'a backup') void snapshotter.ensure({ need: 'requested' });
+    if (cause === 'a peer or a repair') void snapshotter.ensure({ need: 'repair' });
     Object.defineProperty(state, 'headroomBytes', { value: -1 });
     snapshotter.precedence.setTransferring(true);
     snapshotter.applied(1, HASH);
+    at = { slot: 2, hash: HASH };
     return { store, snapshotter, precedence: snapshotter.precedence, finish };
   }
 
@@ -129,6 +139,105 @@ describe('if a catch-up needs the memory of a snapshot', () => {
   });
 });
 
+describe('a request', () => {
+  const FULL = new DiskError('ENOSPC', 'x', 'full');
+
+  /** Between two slots, with exactly the spare space that a snapshot needs. */
+  function idle() {
+    const at = { slot: 5, hash: HASH, hasDirectory: true };
+    const parts = setUp({ position: () => at, hasDirectory: () => at.hasDirectory });
+    parts.store.spareBytes = async () => parts.state.bytesUsed;
+    return { ...parts, at };
+  }
+
+  it.each([
+    ['an existing or running snapshot that includes its slot', 5, [5]],
+    ['the next snapshot if its slot is later', 6, [5, 6]],
+    ['the next snapshot if it names no slot', undefined, [5, 6]],
+  ])('is satisfied by %s', async (_, slot, slots) => {
+    const { store, snapshotter, at } = idle();
+    void snapshotter.ensure({ need: 'requested' });
+    at.slot = 6;
+    expect(await snapshotter.ensure({ need: 'repair', slot })).toBe(true);
+    expect([store.slots, snapshotter.owesRepair]).toEqual([slots, false]);
+    await snapshotter.settled();
+    expect(await snapshotter.ensure({ need: 'repair', slot: 5 })).toBe(true);
+    snapshotter.applied(7, HASH);
+    expect([store.slots, snapshotter.isWriting]).toEqual([slots, false]);
+  });
+
+  it('for a repair keeps a shutdown from cancelling the snapshot that it shares', () => {
+    const { snapshotter } = idle();
+    void snapshotter.ensure({ need: 'requested' });
+    expect(snapshotter.owesRepair).toBe(false);
+    void snapshotter.ensure({ need: 'repair', slot: 5 });
+    expect(snapshotter.owesRepair).toBe(true);
+  });
+
+  it.each([
+    ['saves-time', 'fits', true],
+    ['saves-time', 'does not fit', false],
+    ['saves-time', 'fits only in place of the history', false],
+    ['saves-time', 'follows a failed one', false],
+    ['saves-space', 'does not fit', false],
+    ['saves-space', 'fits only in place of the history', true],
+    ['saves-space', 'follows a failed one', true],
+    ['requested', 'does not fit', true],
+    ['repair', 'does not fit', true],
+  ] as const)('with the need %s, for a snapshot that %s', async (need, situation, isWritten) => {
+    const { state, store, snapshotter } = idle();
+    if (situation === 'does not fit') store.spareBytes = async () => state.bytesUsed - 1;
+    if (situation === 'fits only in place of the history') store.reclaimableBytes.snapshots = 1;
+    snapshotter.isFailing = situation === 'follows a failed one';
+    expect(await snapshotter.ensure({ need })).toBe(isWritten);
+    expect(store.slots).toEqual(isWritten ? [5] : []);
+  });
+
+  it('that would save time causes one snapshot together with concurrent ones', async () => {
+    const { store, snapshotter } = idle();
+    await Promise.all([1, 2, 3].map(() => snapshotter.ensure({ need: 'saves-time' })));
+    await snapshotter.settled();
+    expect(store.slots).toEqual([5]);
+  });
+
+  it.each([
+    ['a full disk', FULL, 30_000],
+    ['a missing file', new DiskError('ENOENT', 'x', 'gone'), 1_000],
+  ])('fails with %s, and the next begins after a rest', async (_, error, restMs) => {
+    const { store, clock, snapshotter } = idle();
+    store.error = error;
+    expect(await snapshotter.ensure({ need: 'requested' })).toBe(false);
+    await snapshotter.settled();
+    store.error = null;
+    const result = snapshotter.ensure({ need: 'requested' });
+    clock.advance(restMs - 1);
+    expect(snapshotter.isWriting).toBe(false);
+    clock.advance(1);
+    expect([await result, store.slots]).toEqual([true, [5]]);
+  });
+
+  it.each(['beginShutdown', 'stop', 'the loss of the directory'] as const)(
+    'that waits fails after %s, as do later ones',
+    async (event) => {
+      const { store, clock, snapshotter, at } = idle();
+      store.error = FULL;
+      await snapshotter.ensure({ need: 'requested' });
+      await snapshotter.settled();
+      store.error = null;
+      const result = snapshotter.ensure({ need: 'requested' });
+      if (event === 'the loss of the directory') at.hasDirectory = false;
+      else snapshotter[event]();
+      clock.advance(30_000);
+      expect([await result, await snapshotter.ensure({ need: 'requested' })]).toEqual([
+        false,
+        false,
+      ]);
+      snapshotter.applied(6, HASH);
+      expect([store.slots, snapshotter.isWriting]).toEqual([[], false]);
+    },
+  );
+});
+
 describe('snapshots', () => {
   it('follow after so many bytes of log, one at a time', async () => {
     const { store, snapshotter } = setUp();
@@ -147,7 +256,7 @@ describe('snapshots', () => {
   it('are written at the next slot on request, then at the usual interval', async () => {
     const { store, snapshotter } = setUp();
     snapshotter.applied(1, HASH);
-    snapshotter.request();
+    void snapshotter.ensure({ need: 'requested' });
     snapshotter.applied(2, HASH);
     await snapshotter.settled();
     snapshotter.applied(3, HASH);
@@ -163,7 +272,7 @@ describe('snapshots', () => {
     ] as const) {
       const { store, snapshotter } = setUp();
       let now: { slot: number; hash: Uint8Array } | null = { slot: 5, hash: HASH };
-      snapshotter.request();
+      void snapshotter.ensure({ need: 'requested' });
       snapshotter.applied(5, HASH);
       const finished = snapshotter.finish(() => now);
       now = then;
@@ -201,7 +310,7 @@ describe('snapshots', () => {
     const { store, clock, snapshotter } = setUp();
     store.error = new DiskError('ENOSPC', 'x', 'full');
     for (let i = 0; i < 100; i++) {
-      snapshotter.request();
+      void snapshotter.ensure({ need: 'requested' });
       snapshotter.applied(1, HASH);
       await snapshotter.settled();
       clock.advance(100);

@@ -610,7 +610,7 @@ export class Archiver implements ArchiveStatus {
     const { tip, pendingSinceMs } = this.progress;
     const snapshot = source.storage.snapshots.list().at(-1);
     if (snapshot === undefined || snapshot.slot <= (tip?.slot ?? 0)) {
-      source.requestSnapshot(true);
+      void source.snapshotter.ensure({ need: 'repair' });
       this.retryAtMs = this.nowMs + RETRY_MS;
       return;
     }

@@ -47,7 +47,8 @@ export class SnapshotUpload {
   async run(minSlot: number): Promise<void> {
     const { source, disk, clock, logger } = this.options;
     const { snapshots } = source.storage;
-    if (snapshots.newestSlot < minSlot) source.requestSnapshot(false);
+    void source.snapshotter.ensure({ need: 'requested', slot: minSlot });
+    // The upload outlasts failed attempts, and can be cancelled meanwhile.
     await this.until(() => snapshots.newestSlot >= minSlot);
     const info = snapshots.list().at(-1) as SnapshotInfo;
     const file = await disk.open(info.file, 'read');
@@ -58,7 +59,7 @@ export class SnapshotUpload {
       logger.info({ zxid: zxidText(info.zxid), bytes: info.bytes }, 'snapshot archived');
     } catch (error) {
       this.throwIfCancelled();
-      if (error instanceof StorageError) source.requestSnapshot(true);
+      if (error instanceof StorageError) void source.snapshotter.ensure({ need: 'repair' });
       throw error;
     } finally {
       this.release();

@@ -2,6 +2,7 @@ import type { Anchor } from '../../base/anchor.ts';
 import type { Clock } from '../../io/clock.ts';
 import type { Disk } from '../../io/disk.ts';
 import type { Logger } from '../../io/logger.ts';
+import type { Snapshotter } from '../../replica/snapshotter.ts';
 import type { Storage } from '../../storage/storage.ts';
 import type { ArchivedDigest } from '../log-object.ts';
 import type { ArchiveObjects } from '../objects.ts';
@@ -23,8 +24,7 @@ export interface UploadSource {
   /** The connected members that should upload rather than this one. Null without peers. */
   preferred(): readonly number[] | null;
   isLeader(): boolean;
-  /** Requests a local snapshot. `isRepair`: the newest one is corrupt. */
-  requestSnapshot(isRepair: boolean): void;
+  readonly snapshotter: Pick<Snapshotter, 'ensure'>;
   /** Requests a log entry that changes nothing. */
   requestEntry(): void;
   /** Sends the name of an object that this server has uploaded to its peers. */

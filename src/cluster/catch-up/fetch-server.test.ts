@@ -89,8 +89,9 @@ class Bench {
         const isIntact = async () => ++this.verified > 0;
         return { slot: snapshotSlot, hash: HASH, zxid: 1, bytes: 10, read, isIntact, close };
       },
-      writeSnapshot: () => void this.written++,
-      suggestSnapshot: () => {},
+      ensureSnapshot: (need) => {
+        if (need === 'repair') this.written++;
+      },
       anchorUpTo: () => this.anchor,
       notes: { ballots: this.ballots, openingUpTo: () => null },
     };

@@ -55,10 +55,8 @@ export interface FetchSource extends LogPinSource {
   readonly stateBytes: number;
   /** The handle stays readable if the snapshot is purged. */
   openNewestSnapshot(): Promise<SnapshotHandle | null>;
-  /** Requests a new snapshot, when neither the log nor the last snapshot can serve a peer. */
-  writeSnapshot(): void;
-  /** Requests a new snapshot that would only save time. */
-  suggestSnapshot(): void;
+  /** Asks for a snapshot of the current state. `repair`: nothing else can serve the peer. */
+  ensureSnapshot(need: 'repair' | 'saves-time'): void;
   /** A snapshot transfer begins. */
   onSnapshot(): void;
 }
@@ -213,7 +211,7 @@ class FetchRequestHandler implements FrameHandler {
     if (source.logBytes(fromSlot, source.decidedSlot) < source.historyBytes) return;
     const firstSlot = Math.max(fromSlot, source.newestSnapshotSlot + 1);
     const savedBytes = source.logBytes(firstSlot, source.decidedSlot);
-    if (savedBytes > costOf(source.stateBytes)) source.suggestSnapshot();
+    if (savedBytes > costOf(source.stateBytes)) source.ensureSnapshot('saves-time');
   }
 
   /**
@@ -307,7 +305,7 @@ class FetchRequestHandler implements FrameHandler {
     const snapshot = await this.source.openNewestSnapshot();
     if (snapshot === null || snapshot.slot < slot) {
       await snapshot?.close();
-      this.source.writeSnapshot();
+      this.source.ensureSnapshot('repair');
       return;
     }
     this.announce(snapshot);
@@ -344,7 +342,7 @@ class FetchRequestHandler implements FrameHandler {
       release();
       // A peer that asks for the same snapshot again could not use it, so verify it. If no other
       // peer has one, the retries would otherwise continue until the scrubber finds the corruption.
-      if (isDoubtful && !(await snapshot.isIntact())) this.source.writeSnapshot();
+      if (isDoubtful && !(await snapshot.isIntact())) this.source.ensureSnapshot('repair');
       await snapshot.close();
     }
   }

@@ -2,6 +2,7 @@ import { ARCHIVE_TUNING } from '../../archive/tuning.ts';
 import { Archiver } from '../../archive/upload/archiver.ts';
 import type { Checkpoint } from '../../archive/upload/source.ts';
 import type { Replica } from '../../replica/replica.ts';
+import type { Snapshotter } from '../../replica/snapshotter.ts';
 import { Level } from '../../state/ensemble.ts';
 import type { ReplicaInputs } from '../instance/create-replica.ts';
 import type { MemberPeering } from '../roles/member-peering.ts';
@@ -13,13 +14,13 @@ export interface ArchiverParts {
   readonly member: MemberPeering | null;
   /** Of the last slot that was applied. */
   readonly appliedHash: () => Uint8Array;
-  readonly requestSnapshot: (isRepair: boolean) => void;
+  readonly snapshotter: Snapshotter;
 }
 
 /** Null without `quoll.archive.url`, and on a dynamic observer. */
 export function createArchiver(
   { config, io, storage, role }: ReplicaInputs,
-  { replica, member, appliedHash, requestSnapshot }: ArchiverParts,
+  { replica, member, appliedHash, snapshotter }: ArchiverParts,
 ): Archiver | null {
   const { archive } = config;
   if (archive == null || role.isDynamic) return null;
@@ -49,7 +50,7 @@ export function createArchiver(
   };
   const hasSilentPeer = (): boolean =>
     peers !== null && Math.min(peers.ownLevel, ...peers.levels.values()) < Level.archiveProgress;
-  const requests = { requestSnapshot, requestEntry, announce, hasSilentPeer };
+  const requests = { snapshotter, requestEntry, announce, hasSilentPeer };
   return new Archiver({
     source: { storage, serverId, checkpoint, preferred, isLeader, isApplying, ...requests },
     objects: openArchive(archive, config, io),

@@ -12,8 +12,6 @@ export interface CorruptionRepairOptions {
   readonly storage: Storage;
   readonly replica: Replica;
   readonly snapshotter: Snapshotter;
-  /** Starts a requested snapshot, unless a slot is being applied. */
-  readonly startSnapshot: () => void;
 }
 
 /**
@@ -62,7 +60,7 @@ export class CorruptionRepair {
   stop(): void {
     if (this.stopTicking === null) return;
     this.stopTicking();
-    if (!this.isLogCovered) this.options.snapshotter.requestRepair();
+    if (!this.isLogCovered) void this.options.snapshotter.ensure({ need: 'repair' });
   }
 
   private get isLogCovered(): boolean {
@@ -73,22 +71,22 @@ export class CorruptionRepair {
   private begin(): void {
     const { clock, snapshotter } = this.options;
     // The first snapshot does not wait for the new entry, which needs a leader.
-    snapshotter.requestRepair();
+    void snapshotter.ensure({ need: 'repair' });
     this.stopTicking ??= startTask(clock, 'corruptionRepair', () => this.step());
     this.step();
   }
 
   private step(): void {
-    const { logger, storage, replica, snapshotter, startSnapshot } = this.options;
+    const { logger, storage, replica, snapshotter } = this.options;
     const slot = storage.log.slotAfterCorruption;
     if (slot === null) {
       if (replica.hasLeader && !replica.hasOwnCommands) replica.commands.noOp();
     } else if (!this.isLogCovered && !snapshotter.owesRepair && replica.state.slot >= slot) {
-      snapshotter.requestRepair();
+      void snapshotter.ensure({ need: 'repair', slot });
     }
     if (snapshotter.owesRepair) {
-      // `startSnapshotRetry` repeats a failed snapshot, with pauses.
-      if (!snapshotter.isFailing) startSnapshot();
+      // The directory may have been missing. The snapshotter repeats other failures, with pauses.
+      if (!snapshotter.isFailing) snapshotter.startIfDue();
     } else if (this.isLogCovered) {
       this.stopTicking?.();
       this.stopTicking = null;

@@ -41,8 +41,6 @@ export interface DeletedFileMonitorOptions {
   readonly replica: Replica;
   readonly snapshotter: Snapshotter;
   readonly lastSnapshot: LastSnapshotSaver;
-  /** Starts a requested snapshot, unless a slot is being applied. */
-  readonly startSnapshot: () => void;
   readonly onFatal: (error: Error) => void;
 }
 
@@ -203,14 +201,15 @@ export class DeletedFileMonitor {
   }
 
   private async repair(found: MissingFiles): Promise<void> {
-    const { storage, replica, snapshotter, startSnapshot } = this.options;
+    const { storage, replica, snapshotter } = this.options;
     await storage.neededFiles.restore(found);
     if (this.wantsSnapshot(found)) {
       this.hasRequested = true;
-      snapshotter.requestRepair();
+      void snapshotter.ensure({ need: 'repair' });
     }
     if (this.isStopped) return;
-    if (snapshotter.owesRepair) startSnapshot();
+    // Also after a full disk, and during a shutdown, because suspended writes wait for it.
+    if (snapshotter.owesRepair) snapshotter.startIfDue();
     if (replica.writes.isSuspended) await replica.runAhead.storeForWaiters();
   }
 

@@ -1,42 +1,32 @@
-import { sleep } from '../../io/clock.ts';
+import type { Logger } from '../../io/logger.ts';
+import type { Replica } from '../../replica/replica.ts';
 import type { Snapshotter } from '../../replica/snapshotter.ts';
 import type { Storage } from '../../storage/storage.ts';
 import type { SnapshotHandle } from '../../storage/types.ts';
-import type { Platform } from '../io.ts';
-
-const POLL_MS = 20;
 
 interface BackupOptions {
-  readonly io: Pick<Platform, 'clock' | 'logger'>;
+  readonly logger: Logger;
   readonly storage: Storage;
+  readonly replica: Replica;
   readonly snapshotter: Snapshotter;
-  readonly writeSnapshot: () => void;
-  readonly isEnded: () => boolean;
 }
 
-/** Opens a snapshot that includes `slot`, and has one written if there is none. */
+/** Opens a snapshot that includes every applied write, and has one written if there is none. */
 export async function openBackupSnapshot(
-  options: BackupOptions,
-  slot: number,
+  { logger, storage, replica, snapshotter }: BackupOptions,
   client: string,
 ): Promise<SnapshotHandle> {
-  const { io, storage, snapshotter } = options;
-  const failures = snapshotter.failed;
-  while (!options.isEnded() && snapshotter.failed === failures) {
-    if (storage.snapshots.newestSlot >= slot) {
-      const handle = await storage.openNewestSnapshot();
-      if (handle !== null && handle.slot >= slot) {
-        io.logger.info(
-          { client, zxid: `0x${handle.zxid.toString(16)}`, bytes: handle.bytes },
-          'sending backup',
-        );
-        return handle;
-      }
-      await handle?.close();
+  // An empty state has no snapshot.
+  const slot = Math.max(1, replica.state.slot + (replica.isApplying ? 1 : 0));
+  // Storage forgets a snapshot whose file it cannot find, so the next round writes a new one.
+  while (await snapshotter.ensure({ need: 'requested', slot })) {
+    const handle = await storage.openNewestSnapshot();
+    if (handle !== null && handle.slot >= slot) {
+      const { zxid, bytes } = handle;
+      logger.info({ client, zxid: `0x${zxid.toString(16)}`, bytes }, 'sending backup');
+      return handle;
     }
-    options.writeSnapshot();
-    await sleep(io.clock, POLL_MS);
-    await snapshotter.settled();
+    await handle?.close();
   }
   throw new Error('no snapshot could be written for the backup');
 }

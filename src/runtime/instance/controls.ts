@@ -1,6 +1,7 @@
 import type { Controls } from '../../admin/status.ts';
 import { isVoterIn } from '../../paxos/configuration.ts';
 import type { Replica } from '../../replica/replica.ts';
+import type { Snapshotter } from '../../replica/snapshotter.ts';
 import type { Storage } from '../../storage/storage.ts';
 import type { Platform } from '../io.ts';
 import type { MemberPeering } from '../roles/member-peering.ts';
@@ -10,19 +11,19 @@ interface ControlsOptions {
   readonly storage: Storage;
   readonly replica: Replica;
   readonly member: MemberPeering | null;
-  readonly writeSnapshot: () => void;
+  readonly snapshotter: Snapshotter;
 }
 
 /** What the four-letter words may ask of a replica instance. A word cannot wait for the result. */
 export function createControls(options: ControlsOptions): Controls {
-  const { io, storage, replica, member } = options;
+  const { io, storage, replica, member, snapshotter } = options;
   let isTransferring = false;
   return {
     firstSlot: () => storage.log.firstSlot,
     snapshotSlot: () => storage.snapshots.newestSlot,
     requestSnapshot: () => {
       const slot = replica.state.slot + (replica.isApplying ? 1 : 0);
-      if (storage.snapshots.newestSlot < slot) options.writeSnapshot();
+      void snapshotter.ensure({ need: 'requested', slot });
       return slot;
     },
     transferLeadership: (to) => {

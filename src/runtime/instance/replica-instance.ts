@@ -13,7 +13,6 @@ import type { Replica } from '../../replica/replica.ts';
 import { Snapshotter } from '../../replica/snapshotter.ts';
 import { ClientPort } from '../../server/client-port.ts';
 import type { ServerContext } from '../../server/context.ts';
-import type { SnapshotHandle } from '../../storage/types.ts';
 import { createArchiver } from '../archive/archiver.ts';
 import type { ClientListener } from '../client-listener.ts';
 import { createContext, loadOf } from '../context.ts';
@@ -21,9 +20,7 @@ import { ChangeFileBudget } from '../disk/change-file-budget.ts';
 import { CorruptionRepair } from '../disk/corruption.ts';
 import { DeletedFileMonitor } from '../disk/deleted-file-monitor.ts';
 import { LastSnapshotSaver } from '../disk/last-snapshot-saver.ts';
-import { requestOptionalSnapshot } from '../disk/optional-snapshot.ts';
 import { DiskFaultPolicy } from '../disk/policy.ts';
-import { startSnapshotRetry } from '../disk/snapshot-retry.ts';
 import { ReplicaStore } from '../disk/store.ts';
 import { GossipAgent } from '../gossip/agent.ts';
 import type { Availability } from '../roles/availability.ts';
@@ -111,7 +108,8 @@ export class ReplicaInstance {
       ...snapshots,
       serverId: role.isReplicated ? role.serverId : undefined,
       onMissing: () => this.files.startCheck(),
-      onBacklog: () => this.snapshotIfDue(),
+      position: () => (this.replica.isApplying ? null : { slot: state.slot, hash: this.lastHash }),
+      hasDirectory: () => this.files.takesSnapshots,
       whenStored: (slot) => this.replica.runAhead.whenStored(slot),
       beforeWrite: () => this.changeFileBudget.discard().then(() => this.member?.beforeSnapshot()),
     });
@@ -195,17 +193,14 @@ export class ReplicaInstance {
   }
 
   private createShrinking(): TreeShrinkScheduler {
-    const { io, storage, recovered } = this.options;
+    const { io, recovered } = this.options;
     const { state } = recovered;
     return new TreeShrinkScheduler({
       clock: io.clock,
       logger: io.logger,
       tree: state.tree,
-      state,
-      storage,
       shrinker: state.createShrinker(io.shrinkTuning),
       snapshotter: this.snapshotter,
-      writeSnapshot: () => this.requestSnapshot(),
       releaseMemory: io.releaseMemory,
     });
   }
@@ -228,17 +223,17 @@ export class ReplicaInstance {
         snapshotter,
         appliedHash: () => this.lastHash,
       }),
-      // Also during a shutdown, whose requests may be waiting for the repair.
-      startSnapshot: () => this.offerSnapshot(),
       onFatal: (error) => this.fail(error),
     });
   }
 
   private createContext(disk: DiskFaultPolicy): ServerContext {
-    const { config, io, recovered, status, listener } = this.options;
+    const { config, io, storage, recovered, status, listener } = this.options;
+    const { replica, snapshotter } = this;
+    const backups = { logger: io.logger, storage, replica, snapshotter };
     return createContext({
       config,
-      replica: this.replica,
+      replica,
       changeBuffer: recovered.changeBuffer,
       secrets: io.secrets,
       logger: io.logger,
@@ -250,7 +245,7 @@ export class ReplicaInstance {
       descriptorsMax: status.maxFileDescriptors(),
       hasDiskSpace: () => disk.acceptsWrites && !this.files.isDetached,
       isExhausted: () => disk.isExhausted || this.files.isDetached,
-      openBackup: (client) => this.openBackup(client),
+      openBackup: (client) => openBackupSnapshot(backups, client),
       pollPolicy: (policy) => this.activity.check(policy),
       pollUse: (detail) => this.activity.use(detail),
       fourLetterWord: listener.fourLetterWord,
@@ -265,7 +260,7 @@ export class ReplicaInstance {
     this.options.storage.watchSpace({
       onMeasured: () => {
         if (!this.options.hasDiskSpace()) void this.changeFileBudget.discard();
-        this.snapshotIfDue();
+        this.snapshotter.startIfDue();
       },
       onFailure: (error) =>
         isDiskError(error, 'ENOENT') ? this.files.startCheck() : this.fail(error),
@@ -282,9 +277,8 @@ export class ReplicaInstance {
     const peerStatusPoll = startPeerStatusPoll(this.options, this.replica, this.peering);
     for (const task of [lookup, this.rpc, peerStatusPoll]) this.stops.push(() => task?.stop());
     const { storage, status } = this.options;
-    const { context, replica, member, activity } = this;
-    const writeSnapshot = (): void => this.requestSnapshot();
-    const controls = createControls({ io, storage, replica, member, writeSnapshot });
+    const { context, replica, member, activity, snapshotter } = this;
+    const controls = createControls({ io, storage, replica, member, snapshotter });
     status.clients = { context, storage, controls, lookup, activity, peerStatusPoll, accept };
     this.peering?.start(this.replica, config, this.gossip);
     role.lineage?.attach({
@@ -307,15 +301,11 @@ export class ReplicaInstance {
   }
 
   private startChecks(): void {
-    const { storage, io } = this.options;
-    const { clock } = io;
-    const { snapshotter, replica } = this;
-    const writeSnapshot = (): void => this.requestSnapshot();
+    const { clock } = this.options.io;
     this.files.start();
     this.stops.push(
       startTask(clock, 'writeProgress', () => this.progress.check()),
       this.shrinking.start(),
-      startSnapshotRetry({ clock, storage, snapshotter, state: replica.state, writeSnapshot }),
     );
   }
 
@@ -369,6 +359,8 @@ export class ReplicaInstance {
     const isShutdown = cause === 'shutdown';
     // This also sends the watch events that are due, which a failed instance must not do.
     if (cause !== 'abandon') this.clientPort.quiesce();
+    // After a restart, the next instance may put a peer's snapshot in the place of a new one.
+    if (!isShutdown) this.snapshotter.stop();
     this.stopTimers();
     const isDrained = isShutdown && (await this.finishRequests());
 
@@ -384,6 +376,7 @@ export class ReplicaInstance {
     if (isWritten) await this.writeLastSnapshot();
     else if (isShutdown && this.files.isDetached) await this.files.finish();
     else void this.files.stop();
+    this.snapshotter.stop();
 
     if (isShutdown) await io.clientNetwork?.whenSent?.();
     else listener.detach();
@@ -459,15 +452,7 @@ export class ReplicaInstance {
       mayRestart: () => this.mayRestart(),
       prefersSnapshot: () => this.prefersSnapshot(),
       historyBytes: config.historyBytes,
-      writeSnapshot: () => {
-        if (storage.snapshots.newestSlot < this.replica.state.slot) this.repairWithSnapshot();
-      },
-      ownSnapshots: this.snapshotter.precedence,
-      suggestSnapshot: () => {
-        const { replica, snapshotter } = this;
-        const writeSnapshot = (): void => this.requestSnapshot();
-        void requestOptionalSnapshot({ state: replica.state, storage, snapshotter, writeSnapshot });
-      },
+      snapshotter: this.snapshotter,
     });
   }
 
@@ -528,11 +513,7 @@ export class ReplicaInstance {
       replica: this.replica,
       member: this.member,
       appliedHash: () => this.lastHash,
-      requestSnapshot: (isRepair) => {
-        if (isRepair) this.snapshotter.requestRepair();
-        else this.snapshotter.request();
-        this.snapshotIfDue();
-      },
+      snapshotter: this.snapshotter,
     });
     this.options.status.archive = this.archiver;
     this.archiver?.start();
@@ -548,8 +529,7 @@ export class ReplicaInstance {
       this.gossip?.membersChanged();
       this.followMembership();
     }
-    const takesSnapshots = this.restarting === null && this.files.takesSnapshots;
-    if (takesSnapshots) this.snapshotter.applied(entry.slot, entry.hash);
+    this.snapshotter.applied(entry.slot, entry.hash);
   }
 
   /** Skips the outdated configurations that a new server replays while it catches up. */
@@ -568,7 +548,6 @@ export class ReplicaInstance {
       storage,
       replica: this.replica,
       snapshotter: this.snapshotter,
-      startSnapshot: () => this.snapshotIfDue(),
     });
     this.stops.push(() => repair.stop());
     storage.scrub((corruption) => {
@@ -576,41 +555,6 @@ export class ReplicaInstance {
       if (corruption.isMissing !== true) status.corruptFiles.add(corruption.file);
       repair.handle(corruption);
     });
-  }
-
-  /** Writes a snapshot now, or after the slot that is being applied. */
-  private repairWithSnapshot(): void {
-    this.snapshotter.requestRepair();
-    this.snapshotIfDue();
-  }
-
-  private requestSnapshot(): void {
-    this.snapshotter.request();
-    this.snapshotIfDue();
-  }
-
-  private openBackup(client: string): Promise<SnapshotHandle> {
-    const { snapshotter, replica } = this;
-    const writeSnapshot = (): void => this.requestSnapshot();
-    const isEnded = (): boolean =>
-      this.ended || this.restarting !== null || !this.files.takesSnapshots;
-    const slot = replica.state.slot + (replica.isApplying ? 1 : 0);
-    return openBackupSnapshot(
-      { ...this.options, snapshotter, writeSnapshot, isEnded },
-      slot,
-      client,
-    );
-  }
-
-  private snapshotIfDue(): void {
-    if (!this.ended) this.offerSnapshot();
-  }
-
-  private offerSnapshot(): void {
-    const { slot } = this.replica.state;
-    // The next instance may be about to put a peer's snapshot in its place.
-    if (slot === 0 || this.restarting !== null || !this.files.takesSnapshots) return;
-    if (!this.replica.isApplying) this.snapshotter.applied(slot, this.lastHash);
   }
 
   private onLeader(leader: number | null): void {

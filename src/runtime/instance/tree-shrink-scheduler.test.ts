@@ -2,6 +2,7 @@ import { expect, it } from 'vitest';
 import { silentLogger } from '../../io/logger.ts';
 import { SimClock } from '../../io/memory/clock.ts';
 import { snapshotBaseOf } from '../../replica/restart-cost.ts';
+import { SNAPSHOTTER_DEFAULTS } from '../../replica/snapshotter.test-helper.ts';
 import { Snapshotter } from '../../replica/snapshotter.ts';
 import { State } from '../../state/state.ts';
 import { TreeShrinkScheduler } from './tree-shrink-scheduler.ts';
@@ -20,9 +21,11 @@ function afterDeletion() {
   const clock = new SimClock();
   const logger = silentLogger;
   const snapshotBytes: number[] = [];
+  const disk = { spareBytes: 100 * MIB };
   const snapshotter = new Snapshotter({
+    ...SNAPSHOTTER_DEFAULTS,
+    position: () => ({ slot: 1, hash: new Uint8Array(32) }),
     state,
-    logger,
     clock,
     logBytesMax: MIB,
     base: snapshotBaseOf(state, 1),
@@ -30,6 +33,9 @@ function afterDeletion() {
     storage: {
       bytesSinceSnapshot: 0,
       isSnapshotDue: () => false,
+      snapshots: { newestSlot: 1 },
+      reclaimableBytes: { snapshots: 0 },
+      spareBytes: async () => disk.spareBytes,
       writeSnapshot: async (_, source) => {
         let bytes = 0;
         for (let slice = source.next(MIB); slice !== null; slice = source.next(MIB))
@@ -38,15 +44,9 @@ function afterDeletion() {
       },
     },
   });
-  const writeSnapshot = (): void => {
-    snapshotter.request();
-    snapshotter.applied(1, new Uint8Array(32));
-  };
   for (const [i, row] of rows.entries()) if (i % 50 !== 0) tree.remove(row);
   const shrinker = state.createShrinker();
-  const disk = { spareBytes: 100 * MIB };
-  const storage = { spareBytes: async () => disk.spareBytes };
-  const parts = { clock, logger, tree, state, storage, shrinker, snapshotter, writeSnapshot };
+  const parts = { clock, logger, tree, shrinker, snapshotter };
   const idleFor = async (seconds: number): Promise<void> => {
     for (let i = 0; i < seconds; i++) {
       clock.advance(1_000);
@@ -131,9 +131,6 @@ function withSize(mib: number) {
     clock,
     logger: silentLogger,
     tree,
-    state: tree,
-    writeSnapshot: () => {},
-    storage: { spareBytes: async () => 0 },
     shrinker: { isDue: false, isBlocked: false, step: () => false },
     snapshotter,
     releaseMemory: async () => void returnedAtMib.push(tree.bytesUsed / MIB),

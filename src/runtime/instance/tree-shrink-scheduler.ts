@@ -2,10 +2,8 @@ import type { Clock } from '../../io/clock.ts';
 import type { Logger } from '../../io/logger.ts';
 import { startTask } from '../../io/scheduler.ts';
 import type { Snapshotter } from '../../replica/snapshotter.ts';
-import type { State } from '../../state/state.ts';
 import type { Shrinker } from '../../state/tree/shrinker.ts';
 import type { Tree } from '../../state/tree/tree.ts';
-import type { Storage } from '../../storage/storage.ts';
 
 /** Leaves most of the time to requests. */
 const STEP_PAUSE_MS = 5;
@@ -31,11 +29,8 @@ export interface TreeShrinkSchedulerOptions {
     Tree,
     'bytesUsed' | 'rowCursors' | 'isImaging' | 'pausedScans' | 'abortScans'
   >;
-  readonly state: Pick<State, 'bytesUsed'>;
-  readonly storage: Pick<Storage, 'spareBytes'>;
   readonly shrinker: Pick<Shrinker, 'isDue' | 'isBlocked' | 'step'>;
-  readonly snapshotter: Pick<Snapshotter, 'hasShrunk' | 'isWriting'>;
-  readonly writeSnapshot: () => void;
+  readonly snapshotter: Pick<Snapshotter, 'hasShrunk' | 'isWriting' | 'ensure'>;
   readonly releaseMemory: (() => Promise<void>) | undefined;
 }
 
@@ -86,7 +81,7 @@ export class TreeShrinkScheduler {
     if (!shrinker.isDue) {
       this.dueMs = null;
       this.returnMemory(nowMs);
-      if (snapshotter.hasShrunk) this.replaceSnapshot();
+      if (snapshotter.hasShrunk) void snapshotter.ensure({ need: 'saves-space' });
       return;
     }
     this.dueMs ??= nowMs;
@@ -107,16 +102,6 @@ export class TreeShrinkScheduler {
     this.peakBytes = tree.bytesUsed;
     this.returnedAtMs = nowMs;
     void releaseMemory?.();
-  }
-
-  /** A requested snapshot that does not fit would use up the disk's reserve, again and again. */
-  private replaceSnapshot(): void {
-    const { state, storage, snapshotter, writeSnapshot } = this.options;
-    const write = (spareBytes: number): void => {
-      if (spareBytes >= state.bytesUsed && snapshotter.hasShrunk) writeSnapshot();
-    };
-    // The next check measures again.
-    storage.spareBytes().then(write, () => {});
   }
 
   private step(bytesBefore: number): void {

@@ -12,7 +12,7 @@ export function fetchSource(
   options: PeeringOptions & { readonly role: { readonly config: EnsembleConfig } },
   member: Pick<FetchSource, 'anchorUpTo' | 'notes' | 'isForeignTo'>,
 ): FetchSource {
-  const { storage, writeSnapshot, suggestSnapshot, io } = options;
+  const { storage, snapshotter, io } = options;
   return {
     clock: io.clock,
     idleMs: options.role.config.timeouts.fetchIdleMs,
@@ -47,8 +47,7 @@ export function fetchSource(
       return replica.state.bytesUsed;
     },
     openNewestSnapshot: () => storage.snapshots.openNewest({ isPinned: false }),
-    writeSnapshot,
-    suggestSnapshot,
+    ensureSnapshot: (need) => void snapshotter.ensure({ need, slot: replica.state.slot }),
     onSnapshot: () => void replica.stats.snapshotsSent++,
     anchorUpTo: (slot) => member.anchorUpTo(slot),
     notes: member.notes,

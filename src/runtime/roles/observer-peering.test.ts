@@ -40,6 +40,7 @@ function observer(
   const peering = new ObserverPeering({
     io: { clock, secrets: new NodeSecrets(), checksums: new NodeChecksums(), logger },
     storage: { identity: { clusterId: id } },
+    snapshotter: { precedence: { makeRoom: () => true, setTransferring: () => {} } },
     membership: () => membership,
     role,
   } as never);

@@ -91,7 +91,7 @@ export class ObserverPeering implements Peering {
         prefersSnapshot: options.prefersSnapshot,
         keepsUndoHistory: () => this.target.keepsUndoHistory,
         leaderDecidedSlot: () => this.leaderDecidedSlot,
-        ownSnapshots: options.ownSnapshots,
+        ownSnapshots: options.snapshotter.precedence,
       },
       quorum: null,
       pin: role.logPin,

@@ -3,7 +3,7 @@ import type { PeerAddress } from '../../cluster/transport/peers.ts';
 import type { ServerConfig } from '../../config/server-config.ts';
 import type { PeerPort } from '../../replica/peer-port.ts';
 import type { Replica } from '../../replica/replica.ts';
-import type { SnapshotPrecedence } from '../../replica/snapshot-precedence.ts';
+import type { Snapshotter } from '../../replica/snapshotter.ts';
 import type { Condition } from '../../server/service/state.ts';
 import type { Membership } from '../../state/membership.ts';
 import type { Storage } from '../../storage/storage.ts';
@@ -33,11 +33,7 @@ export interface PeeringOptions {
   /** Whether a peer's snapshot may replace a longer log. */
   readonly prefersSnapshot: () => boolean;
   readonly historyBytes: number;
-  /** Writes a snapshot, because a peer needs a newer one. */
-  readonly writeSnapshot: () => void;
-  /** Writes a snapshot that would save a peer time, if the disk allows it. */
-  readonly suggestSnapshot: () => void;
-  readonly ownSnapshots: SnapshotPrecedence;
+  readonly snapshotter: Pick<Snapshotter, 'ensure' | 'precedence'>;
 }
 
 /**

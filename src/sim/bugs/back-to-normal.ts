@@ -25,7 +25,7 @@ export const BACK_TO_NORMAL_BUGS: readonly PlantedBug[] = [
     name: 'a snapshot that found no disk space is not repeated',
     layer: 'storage',
     breaks: 'a minute after the disks have space again, no server reports a problem',
-    edits: [edit('runtime/disk/snapshot-retry.ts', '      writeSnapshot();\n', '')],
+    edits: [edit('replica/snapshotter.ts', "await this.ensure({ need: 'requested' });", '')],
     focus: FULL_DISKS,
     isFast: true,
   },

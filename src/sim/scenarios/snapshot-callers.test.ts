@@ -65,10 +65,12 @@ type Scene = Awaited<ReturnType<typeof idle>>;
 const ASK = {
   csnp: (scene) => scene.csnp(),
   'a backup': (scene) => scene.backup(),
-  'the archive': ({ archiveSource }) => archiveSource.requestSnapshot(false),
-  'the archive, for a repair': ({ archiveSource }) => archiveSource.requestSnapshot(true),
-  'a peer that has no other source': ({ peerSource }) => peerSource.writeSnapshot(),
-  'a peer that would save time': ({ peerSource }) => peerSource.suggestSnapshot(),
+  'the archive': ({ archiveSource, replica }) =>
+    void archiveSource.snapshotter.ensure({ need: 'requested', slot: replica.state.slot }),
+  'the archive, for a repair': ({ archiveSource }) =>
+    void archiveSource.snapshotter.ensure({ need: 'repair' }),
+  'a peer that has no other source': ({ peerSource }) => peerSource.ensureSnapshot('repair'),
+  'a peer that would save time': ({ peerSource }) => peerSource.ensureSnapshot('saves-time'),
   'the scrubber': ({ run }) => {
     run.corrupt('all snapshots and the start of the log', 0x5a);
     return run.nextDay();
