@@ -282,6 +282,17 @@ describe('ACLs', () => {
     expect(subscribe('/', start).lines).toEqual(['created /a one', 'deleted /a']);
   });
 
+  it("hidden changes that fill the history do not hide a deleted znode's changes", () => {
+    const { zk, now, subscribe } = setUp(8_192);
+    zk.create('/hidden', '', 0, THEIRS);
+    for (let i = 0; i < 100; i++) zk.setData('/hidden', 'secret');
+    const start = now();
+    zk.create('/a', 'one');
+    zk.delete('/a');
+    zk.setACL('/hidden', THEIRS);
+    expect(subscribe('/', start).lines).toEqual(['created /a one', 'deleted /a']);
+  });
+
   it('only a bounded number of them stay decoded', () => {
     const { zk, now, subscribe, hub } = setUp();
     const start = now();

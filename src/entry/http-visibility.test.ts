@@ -36,6 +36,22 @@ async function withTenants() {
   return { run, root, ann, get, session };
 }
 
+/** A server that opens the HTTP port by default, as `quoll serve` does. */
+async function startWith(...more: string[]) {
+  const directory = newDirectory();
+  const lines = ['clientPort=0', 'clientPortAddress=127.0.0.1', ...more];
+  const loaded = load({ file: [`dataDir=${escapePath(directory)}`, ...lines].join('\n') }).config;
+  assert(loaded?.http.admin);
+  const admin = { ...loaded.http.admin };
+  const config = { ...loaded, http: { ...loaded.http, admin } };
+  const server = await startServer(config, { logger: silentLogger, opensHttpByDefault: true });
+  onTestFinished(async () => {
+    await server.close();
+    rmSync(directory, { recursive: true });
+  });
+  return { server, admin };
+}
+
 it("hides another tenant's paths and sessions", async () => {
   const { get, session, root } = await withTenants();
   const lists = [
@@ -88,6 +104,21 @@ it("hides another tenant's load", async () => {
     false,
   ]);
   expect(texts[4]).not.toContain('ann');
+});
+
+it('lists the 20 busiest paths that the caller may see', async () => {
+  const { get, ann } = await withTenants();
+  let isSampling = true;
+  const answer = get('bob', 'busiest').finally(() => {
+    isSampling = false;
+  });
+  const paths = Array.from({ length: 30 }, (_, i) => [`/teams/vault/${i}`, `/${i}`]).flat();
+  while (isSampling) {
+    for (const path of paths) await ann.call(Op.exists, pathBody(path, false));
+    await setTimeout(10);
+  }
+  const { json, text } = await answer;
+  expect([json.items.length, text.includes('vault')]).toEqual([20, false]);
 });
 
 it("shows other clients' names only to named tenants and the super user", async () => {
@@ -163,6 +194,18 @@ it('checks Host and Origin on the routes that open no session', async () => {
   expect((await http.get('/commands/snapshot')).status).toBe(401);
 });
 
+it('serves the commands under any host name on a port that is not bound to loopback', async () => {
+  const { server, admin } = await startWith('admin.serverAddress=127.0.0.1', 'admin.serverPort=0');
+  // The port is already open, so the test's server stays out of reach of other machines.
+  admin.host = '0.0.0.0';
+  const service = new HttpClient(server.httpUrl, { headers: { host: 'zk.default.svc:8080' } });
+  for (const name of ['configuration', 'connections', 'stat_reset'])
+    expect(await service.get(`/commands/${name}`)).toMatchObject({
+      status: 200,
+      json: { command: name, error: null },
+    });
+});
+
 it('serves neither the API nor the console if they are disabled', async () => {
   const { http } = await startHttp(...LINES, 'quoll.http.api=false');
   for (const path of ['/', 'node?path=/'])
@@ -170,15 +213,7 @@ it('serves neither the API nor the console if they are disabled', async () => {
 });
 
 it('applies the whitelist and the checks of the caller on a port that opened by default', async () => {
-  const directory = newDirectory();
-  const lines = ['clientPort=0', 'clientPortAddress=127.0.0.1', '4lw.commands.whitelist=conf'];
-  const { config } = load({ file: [`dataDir=${escapePath(directory)}`, ...lines].join('\n') });
-  assert(config !== null);
-  const server = await startServer(config, { logger: silentLogger, opensHttpByDefault: true });
-  onTestFinished(async () => {
-    await server.close();
-    rmSync(directory, { recursive: true });
-  });
+  const { server } = await startWith('4lw.commands.whitelist=conf');
   const statusOf = async (name: string, headers = {}) =>
     (await new HttpClient(server.httpUrl, { headers }).get(`/commands/${name}`)).status;
   expect([await statusOf('conf'), await statusOf('envi')]).toEqual([200, 403]);
