@@ -3,7 +3,11 @@ import { createSocket } from 'node:dgram';
 import { once } from 'node:events';
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { connect, createServer, type Socket } from 'node:net';
-import { type ConnectionOptions, connect as connectTls } from 'node:tls';
+import {
+  type ConnectionOptions,
+  connect as connectTls,
+  createServer as createTlsServer,
+} from 'node:tls';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { escapePath } from '../base/testing/platform.test-helper.ts';
 import { Writer } from '../base/writer.ts';
@@ -13,6 +17,7 @@ import { encodeHello, Purpose } from '../cluster/transport/hello.ts';
 import { NodeChecksums } from '../io/node/checksums.ts';
 import { Op } from '../protocol/constants.ts';
 import { EXPIRED, TestCa } from '../security/tls/certificates.test-helper.ts';
+import { TlsNetwork } from '../security/tls/tls-network.ts';
 import { encodeOperatorRequest } from '../server/accept/operator-request.ts';
 import { pathBody, setBody } from '../server/server.test-helper.ts';
 import { ensembleOf, type TestEnsemble } from '../test-kit/ensemble.test-helper.ts';
@@ -280,6 +285,58 @@ it('admits only trusted server certificates, and a member only with its own', as
   expect(await greet(ensemble, Purpose.bootstrap, own.tls)).toBe(FrameType.refused);
   const seventh = await ca.issue('seventh', { hosts: ['127.0.0.7'] });
   expect(await greet(ensemble, Purpose.bootstrap, seventh.tls)).toBe(FrameType.bootstrap);
+});
+
+it('sends no frame to a peer whose certificate it does not trust', async () => {
+  const { ca, own, lines } = await credentials();
+  const ensemble = await ensembleOf([...lines, 'sslQuorum=true'], { size: 2 });
+  await ensemble.stopServer(2);
+  /** Stands in for server 2. Returns the type of the first frame; null if the caller hangs up. */
+  const firstFrameTo = async ({ key, cert }: typeof own.tls) => {
+    const server = createTlsServer({ key, cert });
+    server.listen(Number(ensemble.joinAddress(2).split(':')[1]), '127.0.0.1');
+    server.on('connection', (socket) => onTestFinished(() => void socket.destroy()));
+    return new Promise((resolve) => {
+      server.on('tlsClientError', () => resolve(null));
+      server.on('secureConnection', (socket) => {
+        socket.on('error', () => {}).on('close', () => resolve(null));
+        socket.on('data', (bytes) => resolve(bytes[8]));
+      });
+    }).finally(() => server.close());
+  };
+  const untrusted = await (await TestCa.create()).issue('untrusted');
+  for (const { tls } of [untrusted, await ca.issue('expired', EXPIRED)])
+    expect(await firstFrameTo(tls)).toBeNull();
+  expect(await firstFrameTo(own.tls)).toBe(FrameType.hello);
+});
+
+it('forms no quorum with a peer until it trusts the certificate that it sees when dialling', async () => {
+  const [{ ca, own, lines }, other] = [await credentials(), await credentials()];
+  let second: string[] = [];
+  const linesOf = (id: number) => (id === 2 ? second : []);
+  const ensemble = await ensembleOf([...lines, 'sslQuorum=true'], { size: 2, linesOf });
+  for (const id of ensemble.ids) await ensemble.stopServer(id);
+  const both = `${other.ca.directory}/both.pem`;
+  writeFileSync(both, ca.pem + other.ca.pem);
+  // Server 2 trusts server 1, and dials with a trusted certificate. Only one check can refuse it.
+  second = [
+    `ssl.quorum.keyStore.location=${escapePath(other.own.path)}`,
+    `ssl.quorum.client.keyStore.location=${escapePath(own.path)}`,
+    `ssl.quorum.trustStore.location=${escapePath(both)}`,
+  ];
+  await ensemble.startServer(2);
+  const dials = vi.spyOn(TlsNetwork.prototype, 'connect');
+  onTestFinished(() => dials.mockRestore());
+  await ensemble.startServer(1);
+  const port = Number(ensemble.joinAddress(2).split(':')[1]);
+  const isServing = async () =>
+    /^Mode: (leader|follower)/m.test(await ensemble.run(1).word('srvr'));
+  const attempts = () => dials.mock.calls.filter(([peer]) => peer.port === port).length;
+  await until(async () => (await isServing()) || attempts() >= 8);
+  expect(await isServing()).toBe(false);
+  writeFileSync(ca.path, ca.pem + other.ca.pem);
+  await ensemble.run(1).server.reload();
+  await until(isServing);
 });
 
 it('warns about certificates without host names, and rejects them if told to verify', async () => {
