@@ -235,3 +235,8 @@ it('a path in malformed UTF-8 is the same watch as its decoded form', () => {
     watches.addEncoded(listener, Uint8Array.of(0x2f, last), 0, 2, WatchMode.data);
   expect([watches.count, watches.modesOf(listener, '/\ufffd')]).toEqual([1, WatchMode.data]);
 });
+
+it.each([1_023, 1_024, 3_000, 4_000])('a watch fires on a path of %i long characters', (count) => {
+  const path = `/${'€'.repeat(count)}`;
+  expect(hears(WatchMode.data, path, [created, path])).toEqual([[`created ${path}`]]);
+});
