@@ -1,0 +1,25 @@
+// What `quoll undo` writes, and which history a server keeps for it.
+
+export default {
+  harmless: 'tools/mutants/sets/undo-harmless.txt',
+  sources: [
+    {
+      path: 'src/subtree/undo.ts',
+      functions: [
+        'planUndo',
+        'withVersions',
+        'contradicts',
+        'replacedBy',
+        'applyUndo',
+        'recreateMissing',
+      ],
+    },
+    'src/storage/undo/undo-plan.ts',
+  ],
+  tests: [
+    'src/subtree/undo.test.ts',
+    'src/storage/undo/undo-plan-rules.test.ts',
+    'src/storage/undo/undo-plan.test.ts',
+  ],
+  fuzzers: ['src/storage/undo/undo-plan.property.test.ts'],
+};
