@@ -1,4 +1,5 @@
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
+import { OBSERVER_FETCHES_MAX } from '../../base/limits.ts';
 import { Reader } from '../../base/reader.ts';
 import { Writer } from '../../base/writer.ts';
 import { silentLogger } from '../../io/logger.ts';
@@ -6,6 +7,8 @@ import { SimClock } from '../../io/memory/clock.ts';
 import type { BallotRange } from '../../paxos/ballot-ranges.ts';
 import { type Entry, EntryKind } from '../../paxos/entry.ts';
 import { testCrc } from '../../paxos/testing/chain.ts';
+import { Level } from '../../state/ensemble.ts';
+import { recordBytesOf } from '../../storage/log/log-size.ts';
 import { type FrameHandler, type FrameStream, FrameType } from '../transport/frames.ts';
 import type { Greeting } from '../transport/hello.ts';
 import type { Acceptance, PeerListener } from '../transport/listener.ts';
@@ -25,6 +28,12 @@ function entryAt(slot: number): Entry {
     crc: testCrc(body),
     hash: HASH,
   };
+}
+
+function requestFor(slot: number): Reader {
+  const request = new Writer();
+  request.f64(slot);
+  return new Reader(request.written());
 }
 
 /** A member with the given log and snapshot, and the types of the frames that it sends. */
@@ -50,7 +59,10 @@ class Bench {
   readonly ballots: BallotRange[] = [];
   /** The payload of the latest `entries` frame. */
   payload = new Writer();
-  private readonly source: FetchSource;
+  /** The payloads of the `backlog` frames. */
+  readonly backlogs: Writer[] = [];
+  refusal: string | null = null;
+  readonly source: FetchSource;
   private accepts: Acceptance = () => '';
   private end: () => void = () => {};
 
@@ -100,16 +112,19 @@ class Bench {
         this.accepts = accepts;
       },
     };
-    serveFetches(listener as unknown as PeerListener, this.source, () => null, silentLogger);
+    serveFetches(
+      listener as unknown as PeerListener,
+      this.source,
+      () => this.refusal,
+      silentLogger,
+    );
   }
 
   async fetch(slot: number): Promise<void> {
-    const request = new Writer();
-    request.f64(slot);
     const done = new Promise<void>((resolve) => {
       this.end = resolve;
     });
-    this.accept().onFrame(FrameType.fetch, new Reader(request.written()));
+    this.accept().onFrame(FrameType.fetch, requestFor(slot));
     await done;
   }
 
@@ -121,9 +136,10 @@ class Bench {
       },
       begin: (type: number) => {
         this.frames.push(type);
-        if (type !== FrameType.entries) return new Writer();
-        this.payload = new Writer();
-        return this.payload;
+        const writer = new Writer();
+        if (type === FrameType.entries) this.payload = writer;
+        if (type === FrameType.backlog) this.backlogs.push(writer);
+        return writer;
       },
       end: () => {},
       finish: () => this.end(),
@@ -267,4 +283,248 @@ test('a receiver that sends no request is disconnected too', () => {
   bench.accept();
   bench.clock.advance(120_000);
   expect(bench.isEnded).toBe(true);
+});
+
+const MIB = 2 ** 20;
+/** The log that a snapshot of 10 bytes is worth. */
+const COST = 2 * MIB + 15;
+const RECORD_BYTES = recordBytesOf([entryAt(1)]);
+const upTo = (last: number) => Array.from({ length: last }, (_, i) => i + 1);
+const turn = () => new Promise(setImmediate);
+
+test('a refused peer is told why', () => {
+  const bench = new Bench([5], 4, 5);
+  bench.refusal = 'another cluster';
+  expect(() => bench.accept()).toThrow('another cluster');
+});
+
+test('only so many dynamic observers fetch at once, which does not hinder a member', () => {
+  const bench = new Bench([5], 4, 5);
+  bench.hello = { serverId: 1_000, line: '' };
+  const [first] = upTo(OBSERVER_FETCHES_MAX).map(() => bench.accept());
+  expect(() => bench.accept()).toThrow('too many observers');
+  first.onClose();
+  bench.accept();
+  bench.hello = {};
+  expect(bench.accept()).toBeDefined();
+});
+
+test.each([[[FrameType.fetchEnd]], [[FrameType.fetch, FrameType.fetch]]])(
+  'a receiver that sends the frames %j is disconnected',
+  (types) => {
+    const bench = new Bench([4, 5], 4, 5);
+    const handler = bench.accept();
+    for (const type of types) handler.onFrame(type, requestFor(5));
+    expect(bench.isEnded).toBe(true);
+  },
+);
+
+test.each([
+  ['is ahead', 9, false, [5], [entries, fetchEnd]],
+  ['is at other addresses than the volume was', 5, true, [4], [entries, fetchEnd]],
+  ['needs a snapshot', 3, false, [2], [entries, ...SNAPSHOT]],
+  ['gets entries', 5, false, [], [entries, fetchEnd]],
+])('the anchor for a receiver that %s', async (_, slot, isForeign, anchors, frames) => {
+  const bench = new Bench([4, 5], 4, 5);
+  const anchorUpTo = vi.fn(entryAt);
+  Object.assign(bench.source, { anchorUpTo, isForeignTo: () => isForeign });
+  await bench.fetch(slot);
+  expect([anchorUpTo.mock.calls.flat(), bench.frames]).toEqual([anchors, frames]);
+});
+
+test('an empty receiver gets the log from its beginning, or nothing to compare', async () => {
+  const [full, empty] = [new Bench([1, 2], 0, 2), new Bench([], 0, 0)];
+  for (const bench of [full, empty]) {
+    bench.ballots.push({ first: 1, last: 2, round: 1, replica: 1 });
+    await bench.fetch(1);
+  }
+  expect([full.frames, empty.frames]).toEqual([[entries, fetchEnd], [fetchEnd]]);
+  // Entries are compared by their hashes, so they travel without the ballot ranges.
+  expect(takePeerHistory(new Reader(full.payload.written())).ballots).toEqual([]);
+});
+
+const OPENING = { slot: 2, hash: HASH };
+
+test.each([
+  [{ ballots: [], openingUpTo: () => OPENING }, OPENING],
+  [undefined, null],
+])(
+  "an anchor comes with its leader's first entry, if the sender has notes",
+  async (notes, opening) => {
+    const bench = new Bench([5], 4, 5);
+    Object.assign(bench.source, { notes, anchorUpTo: entryAt });
+    await bench.fetch(9);
+    expect(bench.frames).toEqual([entries, fetchEnd]);
+    expect(takePeerHistory(new Reader(bench.payload.written())).opening).toEqual(opening);
+  },
+);
+
+test('a snapshot of the very slot that is asked for replaces an unreadable entry', async () => {
+  const bench = new Bench([3], 4, 5);
+  await bench.fetch(4);
+  expect(bench.frames).toEqual(SNAPSHOT);
+});
+
+test('history that a receiver may not have is not read', async () => {
+  const bench = new Bench(upTo(5), 4, 5);
+  bench.firstRecentSlot = 3;
+  await bench.fetch(3);
+  expect(bench.reads).toEqual([]);
+});
+
+test('a sender without a snapshot writes one', async () => {
+  const bench = new Bench([5], 4, 5);
+  bench.source.openNewestSnapshot = async () => null;
+  await bench.fetch(3);
+  expect([bench.frames, bench.written]).toEqual([[fetchEnd], 1]);
+});
+
+/** Changes every handle that the bench opens. */
+function changeSnapshot(bench: Bench, change: object): void {
+  const { openNewestSnapshot } = bench.source;
+  bench.source.openNewestSnapshot = async () => Object.assign(await openNewestSnapshot(), change);
+}
+
+test.each([
+  [true, 0],
+  [false, 1],
+])(
+  'a snapshot that is requested again and is intact: %s, is replaced %i times',
+  async (isIntact, count) => {
+    const bench = new Bench([5], 4, 5);
+    changeSnapshot(bench, { isIntact: async () => isIntact });
+    for (let i = 0; i < 2; i++) await bench.fetch(3);
+    expect(bench.written).toBe(count);
+  },
+);
+
+test.each([
+  ['an older version gets the entries before a tagged batch', Level.taggedBatches - 1, 2],
+  ['a version that knows tagged batches gets all entries', Level.taggedBatches, 4],
+])('%s', async (_, level, count) => {
+  const bench = new Bench(upTo(5), 4, 5);
+  const { readLog } = bench.source;
+  const tag = (entry: Entry) =>
+    entry.slot === 4 ? { ...entry, kind: EntryKind.taggedBatch } : entry;
+  bench.source.readLog = async (slot, bytes) => (await readLog(slot, bytes))?.map(tag) ?? null;
+  bench.hello = { level };
+  await bench.fetch(2);
+  expect(bench.frames).toEqual([entries, fetchEnd]);
+  expect(new Reader(bench.payload.written().subarray(72)).i32()).toBe(count);
+});
+
+test.each([
+  ['would save more than it costs', 14, {}, true, 1],
+  ['would save as much as it costs', 15, {}, true, 0],
+  ['would save enough beside the newest one', 10, { newestSnapshotSlot: 13 }, true, 1],
+  ['would save too little beside the newest one', 10, { newestSnapshotSlot: 14 }, true, 0],
+  ['would empty a change buffer that the log fills', 14, { historyBytes: 6 * MIB }, true, 1],
+  ['would empty a larger change buffer', 14, { historyBytes: 6 * MIB + 1 }, true, 0],
+  ['would go to a foreign ensemble', 14, { isForeignTo: () => true }, true, 0],
+  ['is not urgent', 14, {}, false, 0],
+])('whether a snapshot is prepared that %s', async (_, slot, change, isUrgent, count) => {
+  const bench = new Bench(upTo(20), 4, 20);
+  const suggestSnapshot = vi.fn();
+  const logBytes = (from: number, to: number) => (to - from) * MIB;
+  Object.assign(bench.source, { suggestSnapshot, logBytes, stateBytes: 2 * MIB }, change);
+  bench.hello = { isUrgent, wantsHistory: true };
+  await bench.fetch(slot);
+  expect(suggestSnapshot).toHaveBeenCalledTimes(count);
+});
+
+const LOG = [entries, fetchEnd];
+const ANCHORED = [entries, ...SNAPSHOT];
+const LONG_LOG = { slot: 5, bytes: COST, historyBytes: 0, prefersSnapshot: true };
+
+test.each([
+  ['lacks a log that is worth a snapshot', {}, ANCHORED],
+  ['lacks one byte less', { bytes: COST - 1 }, LOG],
+  ['has clients', { prefersSnapshot: false }, LOG],
+  ['has missed a whole change buffer', { historyBytes: COST }, ANCHORED],
+  ['has missed less', { historyBytes: COST + 1 }, LOG],
+  ['is empty', { slot: 1, historyBytes: COST + 1 }, SNAPSHOT],
+  ['has only joined', { slot: 2, historyBytes: COST + 1 }, ANCHORED],
+  ['has two entries', { slot: 3, historyBytes: COST + 1 }, LOG],
+])('the cheaper transfer for a receiver that %s', async (_, change, frames) => {
+  const { slot, bytes, historyBytes, prefersSnapshot } = { ...LONG_LOG, ...change };
+  const bench = new Bench(upTo(9), 8, 9);
+  const logBytes = (from: number) => (from === slot ? bytes : 0);
+  Object.assign(bench.source, { logBytes, historyBytes });
+  bench.hello = { prefersSnapshot };
+  await bench.fetch(slot);
+  expect([bench.frames, bench.opened]).toEqual([frames, 0]);
+});
+
+test.each([
+  ['is not opened for a short log', 2 * MIB - 1, 0],
+  ['does not keep a long log from being sent', COST, 1],
+])('an unreadable snapshot %s', async (_, bytes, opens) => {
+  const bench = new Bench(upTo(9), 8, 9);
+  const openNewestSnapshot = vi.fn(() => Promise.reject(new Error('EIO')));
+  Object.assign(bench.source, { logBytes: () => bytes, openNewestSnapshot });
+  bench.hello = { prefersSnapshot: true };
+  await bench.fetch(5);
+  expect([bench.frames, openNewestSnapshot.mock.calls.length]).toEqual([LOG, opens]);
+});
+
+/** Sends slots 1 to 3 one by one. While it reads a slot, the log grows by `growth[slot]` bytes. */
+function slotBySlot(logBytes: (from: number) => number, growth: Record<number, number> = {}) {
+  const bench = new Bench([], 3, 3);
+  const source = Object.assign(bench.source, { logBytes, bytesAppended: 5_000 });
+  source.readLog = async (slot) => {
+    bench.reads.push(slot);
+    source.bytesAppended += growth[slot] ?? 0;
+    return [entryAt(slot)];
+  };
+  return bench;
+}
+
+test('a transfer that has begun with the log does not change to a cheaper snapshot', async () => {
+  const bench = slotBySlot((from) => (from === 1 ? 0 : COST));
+  bench.hello = { prefersSnapshot: true };
+  await bench.fetch(1);
+  expect(bench.frames).toEqual([entries, entries, ...LOG]);
+});
+
+test.each([
+  [1_000, [1_000, 1_000 - RECORD_BYTES, 1_007 - 2 * RECORD_BYTES]],
+  [0, [0, 0, 0]],
+])(
+  'a backlog that is estimated at %i bytes follows what is sent and written',
+  async (bytes, expected) => {
+    const bench = slotBySlot(() => bytes, { 2: 7 });
+    bench.hello = { readsBacklog: true };
+    await bench.fetch(1);
+    expect(bench.backlogs.map((writer) => new Reader(writer.written()).f64())).toEqual(expected);
+  },
+);
+
+test.each([
+  [COST - 1, [entries, entries, ...LOG]],
+  [COST, [entries, entries, ...SNAPSHOT]],
+])('a pinned log for a receiver that falls %i bytes behind its best', async (lostBytes, frames) => {
+  const bench = slotBySlot(() => 1_000, { 2: lostBytes + RECORD_BYTES });
+  Object.assign(bench.source, { isOld: () => true, isPinnedFor: () => true });
+  await bench.fetch(1);
+  expect(bench.frames).toEqual(frames);
+});
+
+test.each([
+  ['log', 0, entries],
+  ['snapshot', 3, snapshotChunk],
+])('no more of the %s is sent after the receiver has gone', async (_, firstRecentSlot, type) => {
+  const bench = Object.assign(
+    slotBySlot(() => 0),
+    { firstRecentSlot, bufferedBytes: 5_000_000 },
+  );
+  changeSnapshot(bench, { read: async () => 1 });
+  const handler = bench.accept();
+  handler.onFrame(FrameType.fetch, requestFor(1));
+  await turn();
+  handler.onClose();
+  await turn();
+  expect(bench.frames.filter((one) => one === type)).toHaveLength(1);
+  // No timer is left that would end the connection again.
+  bench.clock.advance(120_000);
+  expect(bench.isEnded).toBe(false);
 });

@@ -1,67 +1,13 @@
 import { expect, test } from 'vitest';
 import { Reader } from '../../base/reader.ts';
 import { Writer } from '../../base/writer.ts';
-import { silentLogger } from '../../io/logger.ts';
-import { SimClock } from '../../io/memory/clock.ts';
-import { EventLoopTurn } from '../../replica/turn.ts';
+import { DEFAULT_TIMEOUTS } from '../../config/timeouts.ts';
 import { FrameType } from '../transport/frames.ts';
 import { decodeHello, Purpose } from '../transport/hello.ts';
-import { joined, NamedNetwork, NO_CHECKSUMS } from '../transport/named-network.test-helper.ts';
-import { peerTime } from '../transport/peer-timeouts.test-helper.ts';
-import { Fetcher } from './fetcher.ts';
-import type { SnapshotSink } from './incoming-transfer.ts';
+import { joined } from '../transport/named-network.test-helper.ts';
+import { FetcherBench } from './fetcher.test-helper.ts';
 
-const IDENTITY = new Uint8Array(16).fill(3);
-
-/** Fetches from servers 2, 3, … whose hosts are given; nothing listens anywhere yet. */
-function fetcherOf(...hosts: readonly (readonly string[])[]) {
-  return fetcherInto(null, ...hosts);
-}
-
-function fetcherInto(sink: SnapshotSink | null, ...hosts: readonly (readonly string[])[]) {
-  const clock = new SimClock();
-  const network = new NamedNetwork(clock);
-  for (const host of hosts.flat()) network.names.set(host, host);
-  const target = {
-    learnFrom: { slot: 41, hash: new Uint8Array(32) },
-    learn: () => false,
-    hasBacklog: false,
-    awaitsOwnSnapshot: false,
-    beginInstall: async () => sink,
-  };
-  const history = { isKept: false, isUrgent: false };
-  const fetcher = new Fetcher({
-    io: {
-      network,
-      checksums: NO_CHECKSUMS,
-      turn: new EventLoopTurn(clock),
-      logger: silentLogger,
-      ...peerTime(() => clock.monotonicMs()),
-    },
-    clock,
-    hello: { clusterId: IDENTITY, serverId: 1, identity: IDENTITY, line: '' },
-    peers: () =>
-      hosts.map((names, i) => ({
-        serverId: i + 2,
-        addresses: names.map((host) => ({ host, port: 2888 })),
-        identity: null,
-      })),
-    target,
-    pin: null,
-    replica: {
-      prefersSnapshot: () => false,
-      keepsUndoHistory: () => history.isKept,
-      leaderDecidedSlot: () => 0,
-      ownSnapshots: { makeRoom: () => !target.awaitsOwnSnapshot, setTransferring: () => {} },
-    },
-    quorum: {
-      isUrgent: () => history.isUrgent,
-      isNeededForWrites: () => history.isUrgent,
-      isConnectedTo: () => true,
-    },
-  });
-  return { clock, network, fetcher, target, history };
-}
+const fetcherOf = (...hosts: readonly (readonly string[])[]) => new FetcherBench(hosts);
 
 test('a peer is tried at each of its addresses, and asked for what is missing', () => {
   const { clock, network, fetcher } = fetcherOf(['a', 'b', 'c']);
@@ -121,9 +67,8 @@ test('a stopped fetcher dials no more', () => {
 });
 
 test('a snapshot transfer continues after a long stall of the local disk', async () => {
-  const nothing = async (): Promise<void> => {};
-  const sink = { write: () => new Promise<void>(() => {}), finish: nothing, abort: nothing };
-  const { clock, network, fetcher } = fetcherInto(sink, ['a']);
+  const { clock, network, fetcher, sink } = fetcherOf(['a']);
+  sink.write = () => new Promise(() => {});
   network.listening.add('a');
   fetcher.start(2);
   clock.settle();
@@ -145,7 +90,6 @@ test('a snapshot transfer continues after a long stall of the local disk', async
 
 test('reading pauses while the replica has a backlog of fetched entries', () => {
   const { clock, network, fetcher, target } = fetcherOf(['a']);
-  target.learn = () => true;
   network.listening.add('a');
   fetcher.start(2);
   clock.settle();
@@ -190,9 +134,8 @@ test.each([
   [2_500, 60, false],
   [1_000, 1, true],
 ])('waits of %i ms for a local snapshot keep the history', async (waitMs, count, isUrgent) => {
-  const { clock, network, fetcher, target, history } = fetcherOf(['a']);
-  Object.assign(history, { isKept: true, isUrgent });
-  target.learn = () => true;
+  const { clock, network, fetcher, target, facts } = fetcherOf(['a']);
+  Object.assign(facts, { keepsHistory: true, isUrgent });
   network.listening.add('a');
   fetcher.start(2);
   clock.settle();
@@ -228,3 +171,188 @@ test('a wait for a local snapshot does not remove the doubt about a peer', async
   await settled();
   expect(fetcher.isBusy).toBe(false);
 });
+
+test('a transfer counts as connected only once its peer has been reached', () => {
+  const { clock, network, fetcher } = fetcherOf(['a']);
+  network.listening.add('a');
+  fetcher.start(2);
+  expect([fetcher.isBusy, fetcher.isConnected]).toEqual([true, false]);
+  clock.settle();
+  expect(fetcher.isConnected).toBe(true);
+});
+
+test('no second transfer begins beside the first', () => {
+  const bench = fetcherOf(['a'], ['b']);
+  bench.connect();
+  bench.fetcher.start(3);
+  bench.clock.settle();
+  expect(bench.network.reached).toEqual(['a']);
+});
+
+test.each([
+  ['without peers', [], {}],
+  ['while entries wait to be applied', [['a']], { hasBacklog: true }],
+  ["while the server's own snapshot has precedence", [['a']], { awaitsOwnSnapshot: true }],
+])('no transfer begins %s', (_, hosts, state) => {
+  const { fetcher, target } = fetcherOf(...hosts);
+  Object.assign(target, state);
+  fetcher.start(2);
+  expect(fetcher.isBusy).toBe(false);
+});
+
+test('an empty voter fetches without a replica', () => {
+  const bench = new FetcherBench([['a']], { replica: null, quorum: null, pin: null });
+  expect(bench.connect().purpose).toBe(Purpose.fetch);
+});
+
+test.each([false, true])("the server's own snapshot learns whether writes wait: %s", (isUrgent) => {
+  const { fetcher, facts, roomRequests } = fetcherOf(['a']);
+  facts.isUrgent = isUrgent;
+  fetcher.start(2);
+  expect(roomRequests).toEqual([isUrgent]);
+});
+
+const IDLE = { prefersSnapshot: true };
+const KEEPS = { keepsHistory: true };
+
+test.each([
+  [{}, []],
+  [IDLE, ['prefersSnapshot']],
+  [{ ...IDLE, ...KEEPS }, ['wantsHistory']],
+  [{ ...IDLE, ...KEEPS, isUrgent: true }, ['wantsHistory', 'isUrgent']],
+  [{ ...IDLE, ...KEEPS, followsSnapshot: true }, []],
+])('with the facts %j, the hello has %j', (facts, expected) => {
+  const bench = fetcherOf(['a']);
+  Object.assign(bench.facts, facts);
+  const hello = bench.connect();
+  const flags = ['prefersSnapshot', 'wantsHistory', 'isUrgent'] as const;
+  expect(flags.filter((flag) => hello[flag])).toEqual(expected);
+});
+
+test('the pause between two rounds counts from the first attempt of a round', () => {
+  const { clock, network, fetcher } = fetcherOf(['a'], ['b']);
+  const reachedAfter = (ms: number) => {
+    clock.advance(ms);
+    fetcher.start(2);
+    clock.settle();
+    return network.reached.join('');
+  };
+  expect([0, 800, 99, 1].map(reachedAfter)).toEqual(['a', 'ab', 'ab', 'aba']);
+});
+
+const { callerAliveMs } = DEFAULT_TIMEOUTS;
+const SILENT_PEER = { isOffered: true, isConnected: false, helps: false, ms: callerAliveMs + 1 };
+
+test.each([
+  ['seems to be down while a snapshot is on offer', {}, 'abc'],
+  ['is not late yet', { ms: callerAliveMs }, 'ab'],
+  ['has its other connection', { isConnected: true }, 'ab'],
+  ['has sent entries', { helps: true }, 'ab'],
+  ['seems to be down while nothing is on offer', { isOffered: false }, 'ab'],
+])('the peers that are asked if the second one %s', async (_, change, reached) => {
+  const { isOffered, isConnected, helps, ms } = { ...SILENT_PEER, ...change };
+  const bench = fetcherOf(['a'], ['b'], ['c']);
+  Object.assign(bench.facts, KEEPS, { isConnected });
+  bench.connect();
+  await (isOffered ? bench.offerSnapshot() : bench.say(FrameType.fetchEnd));
+  await bench.pass(10_000);
+  bench.connect();
+  if (helps) await bench.sayEntries();
+  await bench.pass(ms);
+  bench.fetcher.start(2);
+  await bench.pass(0);
+  expect(bench.network.reached.join('')).toBe(reached);
+});
+
+/** Sends one slot each second. Returns the second at which the transfer is given up, or null. */
+async function givesUpAt(bench: FetcherBench, seconds: number, each: () => unknown) {
+  bench.connect();
+  for (let second = 0; second < seconds; second++) {
+    bench.target.learnFrom.slot++;
+    await each();
+    await bench.sayEntries();
+    if (!bench.fetcher.isBusy) return second;
+    await bench.pass(1_000);
+  }
+  return null;
+}
+
+test.each([
+  [true, 10],
+  [false, null],
+])('a log that does not shrink, asked for the history: %s, ends at %s', async (keeps, second) => {
+  const bench = fetcherOf(['a']);
+  bench.facts.keepsHistory = keeps;
+  expect(await givesUpAt(bench, 20, () => bench.sayBacklog(1e6))).toBe(second);
+});
+
+test.each<[string, (slot: number) => number, number, number | null]>([
+  ['near', () => 81, 30, null],
+  ['far', () => 1_000, 30, 10],
+  ['not known to be ahead', (slot) => slot, 80, 70],
+])('without a reported backlog, the leader is %s', async (_, decidedAt, seconds, second) => {
+  const bench = fetcherOf(['a']);
+  const { facts, target } = bench;
+  facts.keepsHistory = true;
+  const decide = () => {
+    facts.leaderDecidedSlot = decidedAt(target.learnFrom.slot);
+  };
+  expect(await givesUpAt(bench, seconds, decide)).toBe(second);
+});
+
+async function afterSlowLog() {
+  const bench = fetcherOf(['a']);
+  bench.facts.keepsHistory = true;
+  await givesUpAt(bench, 20, () => bench.sayBacklog(1e6));
+  return bench;
+}
+
+test('an installed snapshot is reported only if it has cost a history', async () => {
+  const warnings: string[][] = [];
+  for (const bench of [await afterSlowLog(), fetcherOf(['a'])]) {
+    bench.connect();
+    await bench.offerSnapshot();
+    await bench.sayChunk(100);
+    warnings.push(bench.warnings);
+  }
+  expect(warnings).toEqual([[expect.stringContaining('history given up')], []]);
+});
+
+test('a slow log does not count against the next catch-up', async () => {
+  const bench = await afterSlowLog();
+  bench.connect();
+  await bench.sayEntries();
+  await bench.say(FrameType.fetchEnd);
+  expect(bench.connect().wantsHistory).toBe(true);
+  await bench.sayEntries();
+  expect(bench.fetcher.isBusy).toBe(true);
+});
+
+test('transfers of the log that keep breaking off get two minutes in all', async () => {
+  const bench = fetcherOf(['a']);
+  bench.facts.keepsHistory = true;
+  let transfers = 0;
+  for (; transfers < 50 && bench.connect().wantsHistory; transfers++) {
+    await bench.sayEntries();
+    await bench.pass(3_000);
+    await bench.sayEntries();
+    await bench.say(FrameType.refused);
+  }
+  expect(transfers).toBe(41);
+});
+
+test.each<[string, (bench: FetcherBench) => unknown, string[]]>([
+  ['nothing', () => {}, ['unhelpful 2']],
+  ['entries', (bench) => bench.sayEntries(), []],
+  ['an offer', (bench) => bench.offerSnapshot(), []],
+])(
+  'whether the peer that pins the log stays preferred after it has sent %s',
+  async (_, send, calls) => {
+    const bench = fetcherOf(['a']);
+    bench.facts.keepsHistory = true;
+    bench.connect();
+    await send(bench);
+    await bench.say(FrameType.fetchEnd);
+    expect(bench.calls).toEqual(calls);
+  },
+);

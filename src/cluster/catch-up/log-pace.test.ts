@@ -46,3 +46,11 @@ test('transfers that keep breaking off are bounded together', () => {
   }
   expect(pace.isTooSlow).toBe(true);
 });
+
+test('the time spent judges a window whose backlog is known at only one end', () => {
+  const pace = new LogPace();
+  for (const [i, backlog] of [null, 3, 2].entries()) pace.note(i * 1_000, backlog, true);
+  const late = new LogPace();
+  for (const [i, backlog] of [2, null].entries()) late.note(i * 4_000, backlog, true);
+  expect([pace.isTooSlow, late.isTooSlow]).toEqual([false, true]);
+});
