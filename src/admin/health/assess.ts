@@ -65,7 +65,7 @@ export function assess(poll: EnsemblePoll): Judgement {
   const failuresTolerated = isKnown ? Math.max(0, tolerance) : isStandalone ? 0 : null;
   return {
     status,
-    summary: summaryOf(status, failuresTolerated, isStandalone),
+    summary: summaryOf(status, failuresTolerated, isStandalone, quorum?.voters.length),
     failuresTolerated,
     findings: findings.map(({ isForeign: _, ...published }) => published),
     stopVerdict: (id) => stopVerdictOf(poll, reachability, id),
@@ -104,10 +104,12 @@ function summaryOf(
   status: Assessment['status'],
   count: number | null,
   isStandalone: boolean,
+  voterCount: number | undefined,
 ): string {
   if (status === 'unavailable') return 'no server is known to accept writes';
   if (count === null) return 'the ensemble has a leader, but its failure tolerance is unknown';
   if (isStandalone) return 'the standalone server is serving requests';
+  if (voterCount === 1) return 'the only voter is serving requests';
   if (count === 0) return 'one more voter failure can stop the ensemble';
   return `the ensemble survives ${count} more voter ${count === 1 ? 'failure' : 'failures'}`;
 }

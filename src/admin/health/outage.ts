@@ -9,6 +9,8 @@ import { rejectionsOfQuorum } from './rejections.ts';
 const BLOCKED_DISK = codesWhere((row) => row.ownDisk);
 const SEE_BELOW = 'See the findings below.';
 const START_FIRST = 'Start all voters, and go on only if they elect no leader. ';
+const ASK_AGAIN =
+  'If some have just started, wait 20 seconds and run "quoll status" again. Otherwise check the network between them.';
 const NO_SERVICE = finding('no-service', 'no server is known to be serving requests');
 const NO_WRITES = finding('no-writes', 'too few servers have a disk that accepts writes');
 
@@ -59,6 +61,10 @@ function findOutage(
   }
   const { advice = general.advice, cause = 'no-quorum' } =
     members.find((one) => !isActive(one) && one.health?.diagnosis)?.health?.diagnosis ?? {};
+  const isRunning = (id: number): boolean => members.some((one) => one.id === id && one.service);
+  // A server also calls a voter missing if that voter runs without its data.
+  if (cause === 'no-quorum' && quorum.voters.every(({ id }) => isRunning(id)))
+    return { ...general, advice: `All voters are running. ${recovery ?? ASK_AGAIN}` };
   return { ...general, advice: withRecovery(advice, cause, recovery) };
 }
 

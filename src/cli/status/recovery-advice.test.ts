@@ -78,6 +78,20 @@ it.each([
   expect(/before a recovery, start server 3 .*"quoll recover"/.test(advice)).toBe(expected);
 });
 
+it.each([
+  [['no-quorum', 'bootstrapping', 'bootstrapping'], /^All voters are running\. If some have just/],
+  [['no-quorum', 'awaiting-admission', 'awaiting-admission'], /^All voters are running\. Too many/],
+  [['no-quorum', 'bootstrapping', 'down'], /^Start .*the missing voters/],
+])('with %j, status advises starting voters only if one is down', async (servers, expected) => {
+  expect((await findingsOf(servers))[0].advice).toMatch(expected);
+});
+
+it('says that the data from which an ensemble was recovered needs no repeated writes', () => {
+  expect(REASONS['data-set-aside'].advice).toMatch(
+    /recovered from this data, it has all .* Otherwise/,
+  );
+});
+
 it('does not advise starting voters that run but fail the handshake', async () => {
   const findings = await findingsOf(['no-quorum peer-handshake-unanswered:2,3', 'down', 'down']);
   expect(findings[0].advice).toContain('sslQuorum');

@@ -255,6 +255,22 @@ it("says in the verdict's line whose reports are missing, and how to get them", 
   );
 });
 
+it('does not warn of a further failure if there is only one voter', async () => {
+  const ensemble = {
+    membershipText: () => 'server.1=zk1:2888:3888:participant',
+    hasMembershipMismatch: () => false,
+    followers: () => [],
+  };
+  const conf = { ...STATUS.conf, serverId: 1 };
+  const ask = async (_: unknown, word: string) =>
+    word === 'srvr'
+      ? `Zookeeper version: ${STATUS.version}\nMode: leader\n`
+      : healthText({ ...STATUS, conf, mode: () => 'leader', ensemble });
+  const report = reportOf(await pollEnsemble({ ask }, [{ host: 'zk1', port: 2181 }]));
+  expect(reportText(report, false)).toContain('\nhealthy: the only voter is serving requests\n');
+  expect(report.failuresTolerated).toBe(0);
+});
+
 it('calls a standalone server healthy without a reservation', async () => {
   const ask = async (_: unknown, word: string) =>
     word === 'srvr'

@@ -47,7 +47,7 @@ export const MEMBERSHIP = {
     ...NOTE,
     message: 'it has set earlier data aside',
     advice:
-      'When the ensemble is healthy, run "quoll log DIR" on the directory that its log names, and repeat the writes that you need. Only then remove that directory.',
+      'Wait until the ensemble is healthy. If the ensemble was recovered from this data, it has all of these writes. Otherwise run "quoll log DIR" on the directory that the log of this server names, and repeat the writes that you need. Only then remove that directory.',
   } satisfies Row as Row,
   'duplicate-process': {
     ...NEEDS_OPERATOR,
