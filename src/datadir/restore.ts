@@ -202,7 +202,11 @@ export async function replayUntil(
   const limit = { zxid: Number.POSITIVE_INFINITY, timeMs: Number.POSITIVE_INFINITY, ...until };
   const start = await loadBase(log, limit);
   const tooEarly = async (): Promise<Error> =>
-    new WrongSourceError(name, `the retained log starts later, ${await startText(log)}`, advice);
+    new WrongSourceError(
+      name,
+      `the retained log starts later, ${await startText(log)}`,
+      log.bases[0]?.zxid === 0 ? 'No history has been removed, so choose a later time' : advice,
+    );
   if (start === null) throw await tooEarly();
   const { base, state } = start;
   let end: Anchor = base;

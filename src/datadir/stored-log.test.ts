@@ -81,6 +81,20 @@ describe('a replay up to a point', () => {
     expect(await new SampleDirectory().restore({ timeMs: 999 })).toMatch(/log starts later/);
   });
 
+  it('does not advise a longer history if the log is complete', async () => {
+    const { log } = await opened(new SampleDirectory());
+    await expect(replayed(log, { timeMs: 999 })).rejects.toThrow(
+      /No history has been removed, so choose a later time$/,
+    );
+  });
+
+  it('has advice for a standalone server if the log is corrupt before it', async () => {
+    const { log } = await opened(new SampleDirectory().record(5, bit(-1)));
+    await expect(replayed(log, { zxid: 9 })).rejects.toThrow(
+      'For a standalone server, see docs/operating/recovery.md#corrupt-data',
+    );
+  });
+
   it('reads nothing beyond it', async () => {
     const directory = new SampleDirectory().snapshot(original(6)).record(7, bit(-1));
     expect(await directory.restore({ zxid: 6 })).toBe('zxid 6');

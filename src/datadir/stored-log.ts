@@ -29,7 +29,8 @@ import { logDirOf } from './set-aside.ts';
 import { type Pause, SnapshotLoader } from './snapshot-loader.ts';
 import { CONTENT_TIMES } from './times.ts';
 
-const OTHER_SERVER = 'Use the directory of another server';
+const OTHER_SERVER =
+  'In an ensemble, use the directory of another server. For a standalone server, see docs/operating/recovery.md#corrupt-data';
 
 export interface StoredLogIo {
   readonly disk: Disk;

@@ -314,6 +314,8 @@ it.each([
   ['a.json', '{"format": "quoll-subtree", "version": 1}', 'is a dump'],
   ['snapshot.1', 'ZKSN\0\0\0\x02', 'snapshot of ZooKeeper'],
   ['a.bin', Buffer.of(1, 0, 0, 0, 9), 'is not a backup'],
+  ['0.qlog.lost', Buffer.of(1, 0, 0, 0, 9), 'was cut off a corrupt log'],
+  ['1.qlog.lost-2', '\0\0\0\0QLOG', 'was cut off a corrupt log'],
   ['notes.txt', 'hello', 'zoo.cfg that sets dataDir'],
 ])('says what %s is, in each command that reads history', async (name, content, text) => {
   const file = `${run.directory}/${name}`;

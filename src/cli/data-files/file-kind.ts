@@ -4,6 +4,10 @@ import { InvocationError } from '../exit-code.ts';
 
 const SAMPLE_BYTES = 512;
 
+/** Such a file may begin anywhere in a segment, so only its name identifies it. */
+const DISCARDED =
+  'was cut off a corrupt log, and Quoll cannot read it; "strings" shows the paths and text in it';
+
 /** What other files are, by their first bytes in Latin-1, and what to do with them. */
 const OTHER_KINDS: readonly (readonly [RegExp, string])[] = [
   // biome-ignore lint/suspicious/noControlCharactersInRegex: gzip, zstd, bzip2, xz and zip
@@ -25,6 +29,7 @@ export function kindOfFile(path: string, name: string = path): FileKind {
   const [head, tail] = endsOf(path);
   if (isBackupHead(head)) return 'backup';
   if (head.startsWith('ZKLG') || /^log\.[0-9a-f]+\b/.test(basename(path))) return 'zookeeper-log';
+  if (/\.qlog\.lost(-\d+)?$/.test(path)) throw new InvocationError(`${name} ${DISCARDED}`);
   const other = OTHER_KINDS.find(([pattern]) => pattern.test(head));
   if (other !== undefined) throw new InvocationError(`${name} ${other[1]}`);
   // A backup that is cut off, or corrupt at one end, is still a backup.

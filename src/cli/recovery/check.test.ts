@@ -108,7 +108,8 @@ it('truncates at the corruption when the loss is accepted, and keeps what it rem
   damage();
   const ran = await run({ acceptLoss: true });
   expect(ran.code).toBe(0);
-  expect(ran.out).toContain(': intact\n');
+  expect(ran.out).toContain('will use the zxids of the discarded writes again');
+  expect((await run()).out).toContain(': intact\n');
   const kept = [...ran.out.matchAll(/truncated, removed bytes saved in (.+)/g)].map(
     (match) => match[1] ?? '',
   );
@@ -118,6 +119,7 @@ it('truncates at the corruption when the loss is accepted, and keeps what it rem
   await storage.close();
   expect(entries.length).toBeGreaterThan(0);
   expect(entries.length).toBeLessThan(BODIES.length);
+  expect(ran.out).toContain(`: loss accepted; the data up to slot ${entries.length} is kept\n`);
 });
 
 it('reports a member that lost entries and does not vote, until the loss is accepted', async () => {

@@ -22,6 +22,10 @@ import {
 import { checkDevice, type DeviceCheckReport } from './check-device.ts';
 
 const NOT_FROM_DEVICE = 'Some reads may have come from the page cache, which can hide bad sectors.';
+const AFTER_LOSS = `To see the zxid and time of the last transaction that is kept, run "quoll restore DIR --dry-run".
+A standalone server will use the zxids of the discarded writes again. To avoid that, restore from
+this directory before you start it: see docs/operating/recovery.md#corrupt-data.
+`;
 
 export interface CheckArguments {
   readonly dataLogDir?: string;
@@ -154,16 +158,21 @@ function printReport(
   terminal: Terminal,
 ): void {
   const colours = terminal.outColours;
-  const verdict = isWhole(report)
-    ? paint(colours, 'green', 'intact')
-    : paint(colours, 'red', 'corrupt');
-  terminal.out(`${dataDir}: ${verdict}\n`);
+  terminal.out(`${dataDir}: ${verdictOf(report, loss !== null, colours)}\n`);
   terminal.out(columns(summary(report).map(([name, text]) => [`  ${name}`, text])));
   if (!report.isFromDevice) terminal.out(`  ${NOT_FROM_DEVICE}\n`);
   for (const problem of report.problems) terminal.out(problemLine(problem, colours));
   for (const file of loss?.lossFiles ?? []) {
     terminal.out(`  ${paint(colours, 'yellow', 'truncated')}, removed bytes saved in ${file}\n`);
   }
+  if (loss !== null && isWhole(report)) terminal.out(AFTER_LOSS);
+}
+
+function verdictOf(report: CheckReport, isLossAccepted: boolean, colours: boolean): string {
+  if (!isWhole(report)) return paint(colours, 'red', 'corrupt');
+  if (!isLossAccepted) return paint(colours, 'green', 'intact');
+  const slot = Math.max(report.lastSlot, report.snapshots.at(-1)?.slot ?? 0);
+  return `${paint(colours, 'yellow', 'loss accepted')}; the data up to slot ${slot} is kept`;
 }
 
 function summary(report: CheckReport): [string, string][] {
