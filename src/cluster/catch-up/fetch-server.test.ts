@@ -424,12 +424,12 @@ test.each([
   ['is not urgent', 14, {}, false, 0],
 ])('whether a snapshot is prepared that %s', async (_, slot, change, isUrgent, count) => {
   const bench = new Bench(upTo(20), 4, 20);
-  const suggestSnapshot = vi.fn();
+  const ensureSnapshot = vi.fn();
   const logBytes = (from: number, to: number) => (to - from) * MIB;
-  Object.assign(bench.source, { suggestSnapshot, logBytes, stateBytes: 2 * MIB }, change);
+  Object.assign(bench.source, { ensureSnapshot, logBytes, stateBytes: 2 * MIB }, change);
   bench.hello = { isUrgent, wantsHistory: true };
   await bench.fetch(slot);
-  expect(suggestSnapshot).toHaveBeenCalledTimes(count);
+  expect(ensureSnapshot.mock.calls).toEqual(Array(count).fill(['saves-time']));
 });
 
 const LOG = [entries, fetchEnd];
