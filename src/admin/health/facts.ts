@@ -28,6 +28,8 @@ export interface ProbeResult {
   /** Undefined if there is no answer. */
   readonly service?: ServiceState;
   readonly health?: HealthReport | undefined;
+  /** Its whitelist lacks `hlth`. */
+  readonly hidesReport?: boolean;
   /** Null unless it leads. */
   readonly followers?: readonly FollowerStatus[] | null | undefined;
   /** See `AdmissionStatus`. */
@@ -57,9 +59,9 @@ export function isActive({ mode }: PolledMember): boolean {
   return mode !== undefined && mode !== 'read-only';
 }
 
-/** A Quoll server that answers `srvr`, but whose own report is missing. */
-export function lacksReport({ version, health }: ProbeResult): boolean {
-  return version?.includes('quoll') === true && health === undefined;
+/** A running Quoll server whose own report is missing. Its `srvr` has a version only if it serves. */
+export function lacksReport({ version, health, hidesReport }: ProbeResult): boolean {
+  return health === undefined && (hidesReport === true || version?.includes('quoll') === true);
 }
 
 export function shortVersion({ version }: PolledMember): string | null {

@@ -73,3 +73,14 @@ it("gives an operator all members' reports, and tells anyone else that they are 
   }
   expect(one.said.count('operator request rejected')).toBe(0);
 }, 60_000);
+
+it('gets the report of a server that does not serve, whose srvr has no version', async () => {
+  const ensemble = await ensembleOf(LINES);
+  const one = ensemble.run(1);
+  await Promise.all([2, 3].map((id) => ensemble.stopServer(id)));
+  await until(async () => (await one.word('srvr')).includes('not currently serving'));
+  const own = await status('--data-dir', `${one.directory}/data`);
+  expect(own).toMatchObject({ code: 1, ids: [1, 2, 3], incomplete: null });
+  expect(own.codes).toContain('no-quorum');
+  expect((await status('--server', addressOf(one))).incomplete).toContain('no report from server');
+}, 60_000);

@@ -29,6 +29,11 @@ export function field(text: string, name: string): string | undefined {
   return new RegExp(`^${name}(?:: |=|\t)(.*)$`, 'm').exec(text)?.[1];
 }
 
+/** The answer to a word that the server knows, but that its whitelist lacks. */
+export function isRefusal(text: string): boolean {
+  return text.endsWith('not in the whitelist.\n');
+}
+
 export async function probe(host: StatusHost, peer: Peer): Promise<ProbeResult> {
   let srvr: string;
   try {
@@ -49,11 +54,13 @@ export async function probe(host: StatusHost, peer: Peer): Promise<ProbeResult> 
   const base = { peer, mode: field(srvr, 'Mode'), version: field(srvr, 'Zookeeper version') };
   // Apache ZooKeeper logs a warning for each word that it does not know.
   const isApache = base.version?.includes('quoll') === false;
-  const health = isApache ? null : await askHealth(host, peer);
+  const hlth = isApache ? '' : await host.ask(peer, 'hlth').catch(() => '');
+  const health = parseHealth(hlth);
   if (health === null) {
     const conditions = lostDirectoryIn(srvr);
     const lost = conditions.length > 0 && { service: serviceState({ ...HEALTHY, conditions }) };
-    return { ...base, ...(await askStandardWords(host, base)), ...lost };
+    const hidesReport = isRefusal(hlth);
+    return { ...base, hidesReport, ...(await askStandardWords(host, base)), ...lost };
   }
   const { version, usedBytes, uptimeMs, ensemble, serverId, mode = base.mode } = health;
   const id = mode === 'standalone' && ensemble === null ? undefined : serverId;
@@ -112,9 +119,9 @@ function olderService(
   });
 }
 
-async function askHealth(host: StatusHost, peer: Peer): Promise<HealthReport | null> {
+function parseHealth(text: string): HealthReport | null {
   try {
-    return parseBoundedJson(await host.ask(peer, 'hlth')) as HealthReport;
+    return parseBoundedJson(text) as HealthReport;
   } catch {
     return null;
   }
