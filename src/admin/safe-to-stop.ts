@@ -1,6 +1,6 @@
 import { type QuorumSpec, Quorums } from '../paxos/quorum.ts';
-import { codesWhere } from '../server/service/reasons.ts';
 import { hasReason, reasonText, type ServiceState } from '../server/service/state.ts';
+import { FULL_DISK } from './health/facts.ts';
 import { excessiveLag } from './lag-limits.ts';
 import type { FollowerStatus } from './status.ts';
 import {
@@ -10,8 +10,6 @@ import {
   electorates,
   type VoteLinks,
 } from './vote-links.ts';
-
-const FULL_DISK = codesWhere((row) => row.ownDisk === 'full');
 
 /** What a voter says about itself. */
 export interface VoterReport extends VoteLinks {

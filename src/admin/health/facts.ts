@@ -76,3 +76,7 @@ export function hasAny({ service }: PolledMember, codes: readonly string[]): boo
 
 /** The reasons with which a server names running peers that do not share its credentials. */
 export const REJECTED: readonly string[] = codesWhere((row) => row.rejected);
+
+/** The reasons for which a server's own disk takes no writes, and those in which it is full. */
+export const BLOCKED_DISK: readonly string[] = codesWhere((row) => row.ownDisk);
+export const FULL_DISK: readonly string[] = codesWhere((row) => row.ownDisk === 'full');

@@ -4,7 +4,7 @@ import { RESET_INTERVAL_MS } from '../../config/timeouts.ts';
 import { ALERT_THRESHOLDS } from '../../server/service/alert-thresholds.ts';
 import { codesWhere, type ReasonCode } from '../../server/service/reasons.ts';
 import type { Reason } from '../../server/service/state.ts';
-import { hasAny, type PolledMember } from './facts.ts';
+import { BLOCKED_DISK, FULL_DISK, hasAny, type PolledMember } from './facts.ts';
 
 const MIB = 2 ** 20;
 /** Far more than the log's reserve and its next segment need. */
@@ -18,8 +18,6 @@ const AFTER_RESTARTS: Partial<Record<ReasonCode, number>> = {
   'frequent-elections': ALERT_THRESHOLDS.electionsWindowMinutes * 60_000,
 };
 const WITHOUT_CPU = codesWhere((row) => row.followsStarvation);
-const OUT_OF_SPACE = codesWhere((row) => row.ownDisk === 'full');
-const BLOCKED_DISK = codesWhere((row) => row.ownDisk);
 
 /** The reason of `reporter`, whose advice begins with the likeliest cause that the poll shows. */
 export function withLikelyCause(
@@ -28,7 +26,7 @@ export function withLikelyCause(
   members: readonly PolledMember[],
 ): Reason {
   const { code, servers } = reason;
-  if (OUT_OF_SPACE.includes(code)) return withFreeSpace(reason, reporter);
+  if (FULL_DISK.includes(code)) return withFreeSpace(reason, reporter);
   if (code === 'writes-delayed' && hasAny(reporter, BLOCKED_DISK))
     return { ...reason, advice: 'This follows from the finding about its disk.' };
   const named = members.filter(({ id }) => id !== undefined && servers?.includes(id));

@@ -1,12 +1,18 @@
 import { STOP_NOTHING } from '../../server/service/lost-directory-advice.ts';
-import { codesWhere, REASONS } from '../../server/service/reasons.ts';
-import { type EnsemblePoll, hasAny, isActive, type PolledMember, REJECTED } from './facts.ts';
+import { REASONS } from '../../server/service/reasons.ts';
+import {
+  BLOCKED_DISK,
+  type EnsemblePoll,
+  hasAny,
+  isActive,
+  type PolledMember,
+  REJECTED,
+} from './facts.ts';
 import { finding, type HealthFinding } from './finding.ts';
 import { type MemberReachability, memberIdsOf } from './reachability.ts';
 import { lateRollbackAdvice, withRecovery } from './recovery-advice.ts';
 import { rejectionsOfQuorum } from './rejections.ts';
 
-const BLOCKED_DISK = codesWhere((row) => row.ownDisk);
 const SEE_BELOW = 'See the findings below.';
 const START_FIRST = 'Start all voters, and go on only if they elect no leader. ';
 const ASK_AGAIN =
