@@ -47,9 +47,10 @@ export async function failedOnExisting(
 
 /**
  * Never waits for discovery, so that it keeps its place among the client's calls. A plain create
- * has the same effect on the tree, but the server counts and audits it as a failure.
+ * has the same effect on the tree, but the server counts and audits it as a failure, and this
+ * function then throws NodeExistsError.
  */
-async function sendCreate<A extends As>(
+export async function sendCreate<A extends As>(
   zk: Operations,
   extensions: KeeperExtensions,
   path: string,

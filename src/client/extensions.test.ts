@@ -97,6 +97,19 @@ it.each(KINDS)('accepts an existing znode below a read-only parent, %s', async (
   await expect(numbered).rejects.toBeInstanceOf(NoAuthError);
 });
 
+it.each(KINDS)('adds no request below a read-only root, %s', async (_, config) => {
+  const { zk } = await started(config);
+  await zk.createRecursive('/apps/shop');
+  await zk.setACL('/', [{ scheme: 'world', id: 'anyone', perms: Perm.read }]);
+  const sent = recordRequests();
+  await zk.createRecursive('/apps/shop/locks/a');
+  // The znode, its three ancestors, and the znode again.
+  expect(sent()).toHaveLength(5);
+  await zk.setACL('/apps', [{ scheme: 'world', id: 'anyone', perms: Perm.read }]);
+  const refusal = { name: 'NoAuthError', path: '/apps/other' };
+  await expect(zk.createRecursive('/apps/other/a/b')).rejects.toMatchObject(refusal);
+});
+
 it.each(KINDS)('lists children with data, and watches them, %s', async (_, config) => {
   const { zk } = await started(config);
   await zk.createRecursive('/p/a', '{"n":1}');

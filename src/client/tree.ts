@@ -2,9 +2,9 @@ import { CLIENT_TREE_REQUESTS_MAX } from '../base/limits.ts';
 import { childPath } from '../base/path.ts';
 import { Err } from '../protocol/constants.ts';
 import type { Sendable } from './byte-stream.ts';
-import { createIfAbsent, failedOnExisting } from './create-if-absent.ts';
+import { failedOnExisting, sendCreate } from './create-if-absent.ts';
 import type { As, Decoded } from './data.ts';
-import { errorOf, NoAuthError, NoNodeError } from './errors.ts';
+import { errorOf, NoAuthError, NodeExistsError, NoNodeError } from './errors.ts';
 import { type KeeperExtensions, UNAVAILABLE } from './extensions.ts';
 import { type Listing, listAtOnce, readEach } from './listing.ts';
 import type { CreateOptions, Operations } from './operations.ts';
@@ -45,7 +45,7 @@ export async function createRecursive<A extends As>(
     }
     const node = own.acl === undefined ? { mode: parents } : { mode: parents, acl: own.acl };
     const made = ancestors(path).map((parent) =>
-      createIfAbsent(zk, extensions, parent, '', { ...node, ...limits }, limits),
+      sendCreate(zk, extensions, parent, '', { ...node, ...limits }),
     );
     const outcomes = await Promise.allSettled(made);
     const [top] = outcomes;
@@ -57,13 +57,13 @@ export async function createRecursive<A extends As>(
 
 /**
  * The NoAuth error that kept a parent from being created, or null. Servers check permissions before
- * existence, so an ancestor that exists makes refusals above it irrelevant.
+ * existence, so only the answer for the deepest ancestor that has a parent counts.
  */
 function refusalOf(outcomes: readonly PromiseSettledResult<void>[]): NoAuthError | null {
   let refusal: NoAuthError | null = null;
   for (const outcome of outcomes) {
-    if (outcome.status === 'fulfilled') refusal = null;
-    else if (outcome.reason instanceof NoAuthError) refusal ??= outcome.reason;
+    if (outcome.status === 'fulfilled' || outcome.reason instanceof NodeExistsError) refusal = null;
+    else if (outcome.reason instanceof NoAuthError) refusal = outcome.reason;
     // NoNode means that another client deleted an ancestor, which the next round handles.
     else if (!(outcome.reason instanceof NoNodeError)) throw outcome.reason;
   }
