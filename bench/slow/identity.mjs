@@ -12,6 +12,8 @@ import { digestOf } from './store.mjs';
 
 /** Each run has its own scenario in its key, and the goals only judge results. */
 const NOT_MEASURING = /\/(scenarios|goals)\.mjs$/;
+/** The time of a build, and the name of its code cache, which depends on that time. */
+const BUILD_STAMPS = /"\d{4}-\d\d-\d\dT[\d:]{8}\.\d{3}Z"|\.[\da-f]{16}-(?=.*\.cache`)/g;
 
 function filesIn(directory, pattern = /\./) {
   const names = readdirSync(directory, { recursive: true }).filter((name) => pattern.test(name));
@@ -19,7 +21,12 @@ function filesIn(directory, pattern = /\./) {
 }
 
 const digestOfFiles = (paths) => digestOf(paths.map((path) => readFileSync(path)));
-const digestOfBundles = (root) => digestOfFiles(filesIn(join(root, 'dist'), /\.c?js$/));
+
+/** The same code keeps its stored runs when it is built again, as `npm run bench:manual` does. */
+export function digestOfBundles(root) {
+  const bundles = filesIn(join(root, 'dist'), /\.c?js$/);
+  return digestOf(bundles.map((path) => readFileSync(path, 'utf8').replace(BUILD_STAMPS, '')));
+}
 
 /** The machine, the clients and the code that measures. */
 export function setupOf(machine) {
