@@ -1,4 +1,5 @@
 // Compares this build with the latest release and ZooKeeper under faults. See test/slow/README.md.
+import { execFileSync } from 'node:child_process';
 import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
@@ -115,6 +116,8 @@ async function main() {
   const options = readOptions();
   if (options.help) return process.stdout.write(USAGE);
   const { scenarios, builds, atOnce, busy, markdown } = options;
+  // A verdict names the checkout's commit, so it must not come from the runs of an older dist/.
+  execFileSync(process.execPath, ['tools/prepare.mjs'], { cwd: projectRoot, stdio: 'inherit' });
   const identities = {};
   for (const build of builds) identities[build] = await identityOf(build);
   await curatorClassPath();
