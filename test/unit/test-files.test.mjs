@@ -68,6 +68,14 @@ it('no two jobs have the same command', () => {
   expect(commands.filter((command, index) => commands.indexOf(command) < index)).toEqual([]);
 });
 
+it.each([
+  ['acknowledged writes of every interface under faults', 'test/outcomes/run.mjs'],
+  ['the largest values in backups, archives and exports', 'test/platform/maxima.mjs'],
+  ['logins and ACLs through an observer', '--through observer'],
+])('CI, and not only the release run, checks %s', (_, words) => {
+  expect(jobs.map(({ command }) => command)).toContainEqual(expect.stringContaining(words));
+});
+
 it('no group of the release run is planned for more than 30 minutes', () => {
   const sums = {};
   for (const { group, seconds } of releaseJobs) sums[group] = (sums[group] ?? 0) + seconds;
