@@ -2,6 +2,7 @@ import { expect, test, vi } from 'vitest';
 import { Reader } from '../../base/reader.ts';
 import { DEFAULT_TIMEOUTS } from '../../config/timeouts.ts';
 import { DiskError } from '../../io/disk.ts';
+import { withResolvers } from '../../io/resolvers.ts';
 import { takeAddresses } from '../admission/used-addresses.ts';
 import { putAnchor, putBallotRanges } from '../transport/fields.ts';
 import { FrameType } from '../transport/frames.ts';
@@ -81,6 +82,18 @@ test('a snapshot that the replica declines ends the transfer without an error', 
   bench.target.beginInstall = async () => null;
   await Promise.all([bench.offerSnapshot(), bench.sayChunk(100)]);
   expect([bench.ends, bench.calls, bench.warnings]).toEqual([[false], [], []]);
+});
+
+test('no more of a snapshot is read until the disk has created its file', async () => {
+  const bench = connected();
+  const created = withResolvers<typeof bench.sink>();
+  bench.target.beginInstall = () => created.promise;
+  await bench.offerSnapshot();
+  await bench.pass(1_000);
+  expect(bench.network.isPaused).toBe(true);
+  created.resolve(bench.sink);
+  await bench.pass(0);
+  expect([bench.network.isPaused, bench.ends]).toEqual([false, []]);
 });
 
 test('a transfer that is stopped while its installation begins ends once, without a pin', async () => {
