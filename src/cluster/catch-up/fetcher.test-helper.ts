@@ -97,6 +97,9 @@ export class FetcherBench {
         isNeededForWrites: () => facts.isUrgent,
         isConnectedTo: () => facts.isConnected,
       },
+      addresses: null,
+      onRefused: null,
+      conflicts: null,
       onEnd: (helped) => this.ends.push(helped),
       ...changes,
     });

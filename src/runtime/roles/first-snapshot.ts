@@ -49,6 +49,9 @@ export async function fetchFirstSnapshot(
       pin: null,
       replica: null,
       quorum: null,
+      addresses: null,
+      onRefused: null,
+      conflicts: null,
     });
     const start = (): void => fetcher.start(serverId);
     stops.push(startTask(clock, 'firstSnapshot', start), () => fetcher.stop());

@@ -97,6 +97,8 @@ export class ObserverPeering implements Peering {
       pin: role.logPin,
       peers: () => this.sources(),
       target: this.target,
+      addresses: null,
+      conflicts: null,
       onRefused: (from, after) => this.peers.refused(from, after),
       onEnd: (helped) => {
         if (helped) this.peers.catchUp();
