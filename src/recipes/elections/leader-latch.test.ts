@@ -1,4 +1,4 @@
-import { describe, expect } from 'vitest';
+import { describe, expect, vi } from 'vitest';
 import type { Client } from '../../client/client.ts';
 import { NoAuthError } from '../../client/errors.ts';
 import { Perm } from '../../protocol/constants.ts';
@@ -56,6 +56,17 @@ describe('a leader latch', () => {
     await next.close();
     await cut.leading();
     await cut.close();
+  });
+
+  it('does not lead after a pause of its process, even before any timer has run', async () => {
+    const latch = await new LeaderLatch(zk, '/leader').start();
+    await latch.leading();
+    vi.spyOn(zk, 'sessionSafeMs', 'get').mockReturnValueOnce(0);
+    expect([latch.isLeader, latch.leadership]).toEqual([false, null]);
+    const { path } = await latch.leading();
+    expect(latch.leadership?.path).toBe(path);
+    vi.spyOn(zk, 'sessionSafeMs', 'get').mockReturnValueOnce(0);
+    expect((await latch.leading()).path).not.toBe(path);
   });
 
   it('rejoins the election when its znode is deleted', async () => {

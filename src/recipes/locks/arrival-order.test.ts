@@ -24,6 +24,7 @@ const LAST = 2 ** 31 - 1;
 let scene: SimulatedRecipeTestbed;
 let clients: [Client, Client, Client];
 let zk: Client;
+let runs = 0;
 const it = inSimulatedTime(async () => {
   scene = await SimulatedRecipeTestbed.standalone();
   clients = await Promise.all([scene.client(), scene.client(), scene.client()]);
@@ -40,7 +41,8 @@ describe.each([LAST - 2, LAST])('with the sequence counter at %i', (counter) => 
   it.each(Object.entries(LOCKS))(
     'a %s lock has one holder, in arrival order',
     async (name, lockOf) => {
-      const path = `/${name}-${counter}`;
+      // A process warns only once of each path, and the mutation tests repeat this test.
+      const path = `/${name}-${++runs}`;
       const warnings = captureWarnings();
       await setCounter(zk, path, counter);
       const first = await lockOf(zk, path).acquire();
