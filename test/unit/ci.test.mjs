@@ -13,7 +13,7 @@ const jobsOf = (script) => parseJobs(readFileSync(`.ci/${script}.jobs`, 'utf8'))
 
 describe('the job lists', () => {
   it('run every ensemble scenario', () => {
-    const commands = [...jobsOf('run'), ...jobsOf('long')].map(({ command }) => command);
+    const commands = [...jobsOf('run'), ...jobsOf('release')].map(({ command }) => command);
     const named = commands.map((command) => /ensemble\/run.mjs .*--only (\S+)/.exec(command)?.[1]);
     const scenarios = readdirSync('test/ensemble/scenarios').map((name) => name.slice(0, -4));
     expect(scenarios.filter((name) => !named.includes(name))).toEqual([]);
