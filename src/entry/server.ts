@@ -68,6 +68,8 @@ export interface ServerDeps {
   readonly opensHttpByDefault?: boolean;
   /** Ends a start that still waits for other servers: `startServer` throws its reason. */
   readonly stopped?: AbortSignal;
+  /** A start that needs disk space waits for it, instead of failing. */
+  readonly waitsForSpace?: boolean;
 }
 
 /** Serves the data directory of the configuration by this process. */
@@ -150,6 +152,7 @@ async function startWith(
     process: PROCESS,
     memory: processMemory(),
     localToken: token,
+    waitsForSpace: deps.waitsForSpace ?? false,
     ...(onStatus && { onStatus }),
     ...(stopped === undefined ? {} : { stopped }),
   });

@@ -72,6 +72,11 @@ export interface Platform {
   readonly releaseMemory?: () => Promise<void>;
   /** Ends a start that still loads its data or waits for other servers. */
   readonly stopped?: AbortSignal;
+  /**
+   * A start waits for disk space, because an exit would cause a crash loop. Absent: the start
+   * fails, so that a program which contains the server gets the error.
+   */
+  readonly waitsForSpace?: boolean;
   /** Aborted when a part of this interface has failed. The server then stops with that error. */
   readonly failed?: AbortSignal;
   /** Atomically edits a configuration file; absent: files are never rewritten. */

@@ -2,11 +2,14 @@ import type { ProcessStatus } from '../admin/process-status.ts';
 import { errorOf } from '../base/error-of.ts';
 import type { ServerConfig } from '../config/server-config.ts';
 import type { Recovered } from '../datadir/recover.ts';
+import { unusable } from '../datadir/unusable.ts';
 import { sleep } from '../io/clock.ts';
 import type { Disk } from '../io/disk.ts';
 import { isDiskError } from '../io/disk.ts';
 import type { State } from '../state/state.ts';
+import { pathsOf } from '../storage/files.ts';
 import type { Storage } from '../storage/storage.ts';
+import { isFormatted } from '../storage/superblock/superblock.ts';
 import type { ClientListener } from './client-listener.ts';
 import { DataDirectory } from './disk/data-directory.ts';
 import { DISK_FULL_RETRY_MS } from './disk/policy.ts';
@@ -16,6 +19,8 @@ import type { RoleIo } from './io.ts';
 import { genesisOf } from './roles/bootstrap.ts';
 import type { ServerRole } from './roles/role.ts';
 import type { LateZooKeeperWriteDetector } from './seed/late-writes.ts';
+
+const REPLACED = 'the directory was removed or replaced while the server waited for disk space';
 
 /** What the process gives to each of its roles. */
 export interface RoleHost extends Pick<ReplicaInstanceOptions, 'onFatal' | 'onStartOver'> {
@@ -66,21 +71,31 @@ export class RoleRunner {
 
   /**
    * Recovers a formatted directory. Recovery repeats the last writes, which needs space on a
-   * copy-on-write file system. It waits for that space, because an exit would cause a crash loop.
+   * copy-on-write file system. See `Platform.waitsForSpace`.
    */
   async recoverWhenSpace(written?: State): ReturnType<RoleRunner['recover']> {
-    const { clock, logger, stopped } = this.io;
+    const { clock, disk, logger, stopped, waitsForSpace = false } = this.io;
+    const { own } = pathsOf(this.config.dataDir);
+    const id = await disk.idOf(own);
     for (let isFirst = true; ; isFirst = false) {
       try {
         // A failed attempt may have applied entries to that state.
         return await this.recover(null, isFirst ? written : undefined);
       } catch (error) {
-        if (!isDiskError(error, 'ENOSPC')) throw error;
+        if (!waitsForSpace || !isDiskError(error, 'ENOSPC')) throw error;
         await this.closeStorage();
         if (isFirst) logger.error({ error }, 'disk full: waiting to start; free disk space');
       }
       await sleep(clock, DISK_FULL_RETRY_MS);
       stopped?.throwIfAborted();
+      // No file is open during the wait, so the volume can be unmounted. The next attempt would
+      // then format the mount point, and serve an empty tree.
+      if ((await disk.idOf(own)) !== id || !(await isFormatted(disk, own)))
+        throw unusable(
+          own,
+          REPLACED,
+          'Check that its volume is mounted, and start the server again',
+        );
     }
   }
 

@@ -166,6 +166,7 @@ export class SimServer {
       shrinkTuning: { stepWork: 8, isEager: true },
       watchTuning: this.id % 2 === 0 ? FEW_WATCHES_PER_TURN : undefined,
       cachedChildrenMin: 1,
+      waitsForSpace: true,
       levelSupported: this.level,
       hostName: this.name,
       ...(bucketOf && { openS3: () => bucketOf(this.name).connect(process, this.name) }),

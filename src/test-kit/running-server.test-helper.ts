@@ -115,6 +115,7 @@ export class TestRun {
       said = new Said(),
       logger = loggerInto(said),
       stopped = new AbortController().signal,
+      waitsForSpace = false,
     }: {
       directory?: string;
       files?: Readonly<Record<string, string>>;
@@ -122,6 +123,7 @@ export class TestRun {
       said?: Said;
       logger?: Logger;
       stopped?: AbortSignal;
+      waitsForSpace?: boolean;
     } = {},
   ): Promise<TestRun> {
     const usual = ['dataDir=$DIR/data', 'clientPort=0', 'clientPortAddress=127.0.0.1'];
@@ -144,7 +146,8 @@ export class TestRun {
     const { config } = loaded;
     if (config === null) throw new Error(loaded.problems.map(formatProblem).join('\n'));
     const module = config.ioThreads > 0 ? await ioThreadModule() : undefined;
-    const server = await startServer(config, { logger, network, stopped, ioThreadModule: module });
+    const deps = { logger, network, stopped, waitsForSpace, ioThreadModule: module };
+    const server = await startServer(config, deps);
     return new TestRun(server, directory, said);
   }
 

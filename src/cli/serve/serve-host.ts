@@ -59,7 +59,8 @@ export function processHost(terminal: Terminal): ServeHost {
       if (process.platform === 'win32') terminate = await loadTerminate().catch(() => null);
       // Only after everything has loaded, or V8 would reject the code cache of Node's modules.
       const tuneV8 = (): void => setServerFlags('tuned');
-      return startServer(config, { logger, stopped, tuneV8, onStatus, opensHttpByDefault: true });
+      const deps = { logger, stopped, tuneV8, onStatus };
+      return startServer(config, { ...deps, opensHttpByDefault: true, waitsForSpace: true });
     },
     onSignal: (callback) => {
       for (const signal of ['SIGTERM', 'SIGINT'] as const) process.on(signal, callback);
