@@ -46,8 +46,11 @@ const SERVERS = [
   'src/recipes/contract-refusals.test.ts',
 ];
 
-/** A module mock has no effect on modules that an earlier test file has loaded. */
-const MOCKING = testsContaining('vi.mock(');
+/**
+ * These need fresh modules. A module mock has no effect on modules that an earlier test file has
+ * loaded, and a warning that comes once in a process may already have been given.
+ */
+const MOCKING = [...testsContaining('vi.mock('), 'src/client/digest-acl.test.ts'];
 
 const LONG_SIMULATIONS = {
   execArgv: simulationFlags(),
