@@ -51,6 +51,20 @@ it('a multiRead evicts a list only for a long one', () => {
   expect(isCached('/long')).toBe(true);
 });
 
+it('a multiRead makes no further copies of a list that is long for the cache', () => {
+  const server = serverAfter(...family('/p', 100, 100));
+  const parent = rowOf(server, '/p');
+  const walked = new Writer();
+  server.state.tree.writeChildren(parent, walked);
+  const cache = new ChildListCache(server.state, 2 * walked.at);
+  const encoded = recordEncodedNames();
+  const out = new Writer();
+  cache.writeChildren(parent, out);
+  expect(out.bytes.subarray(0, out.at)).toEqual(walked.bytes.subarray(0, walked.at));
+  expect(encoded).toEqual([]);
+  expect(cache.bytes).toBe(0);
+});
+
 it('ten children are not cached', () => {
   const server = serverAfter(...family('/p', 10, 3));
   expect(namesOf(server.exchange(server.client(), list('/p'))[0])).toHaveLength(10);
