@@ -66,6 +66,8 @@ it('explains delayed writes by the disk of the same server', () => {
   const adviceOf = (facts: object) =>
     findings({}, facts).find(({ reason }) => reason === 'writes-delayed').advice;
   expect(adviceOf({ ...delayed, isDiskStalled: true })).toContain('about its disk');
+  const lost = { conditions: [...delayed.conditions, { code: 'data-directory-lost' }] };
+  expect(adviceOf(lost)).toContain('about its disk');
   expect(adviceOf(delayed)).toContain('slow link');
 });
 

@@ -27,7 +27,7 @@ export function withLikelyCause(
 ): Reason {
   const { code, servers } = reason;
   if (FULL_DISK.includes(code)) return withFreeSpace(reason, reporter);
-  if (code === 'writes-delayed' && hasAny(reporter, BLOCKED_DISK))
+  if (code === 'writes-delayed' && hasAny(reporter, [...BLOCKED_DISK, 'data-directory-lost']))
     return { ...reason, advice: 'This follows from the finding about its disk.' };
   const named = members.filter(({ id }) => id !== undefined && servers?.includes(id));
   const cause =

@@ -102,8 +102,9 @@ export const drills = {
         assert.match(text, /^error: .*\n {2}Do not stop or restart any server/m);
         assert.doesNotMatch(text, /quoll\s+recover/);
         return site.machines.map(({ id }) => {
-          const [own] =
-            new RegExp(`server ${id} .*${pattern}.*\n.*`).exec(text) ?? assert.fail(text);
+          // Servers with the same finding share a line.
+          const finding = new RegExp(`servers? (\\d, )*${id}[, ].*${pattern}.*\n.*`);
+          const [own] = finding.exec(text) ?? assert.fail(text);
           return own;
         });
       });
