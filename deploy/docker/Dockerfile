@@ -38,16 +38,15 @@ COPY package.json LICENSE ./
 COPY deploy/bin bin
 COPY deploy/docker/*.sh docker/
 # What other people's charts expect: the start scripts of Bitnami's and Confluent's images, keytool,
-# and the official image's user. The start scripts are copies, because a file that a user mounts or
-# copies over a link would replace the link's target.
+# and a chown that knows the official image's user. The start scripts are copies, because a file that
+# a user mounts or copies over a link would replace the link's target.
 RUN install -D /opt/quoll/docker/bitnami-entrypoint.sh /entrypoint.sh \
   && install -D /opt/quoll/docker/bitnami-entrypoint.sh /opt/bitnami/scripts/zookeeper/entrypoint.sh \
   && install -D /opt/quoll/docker/run.sh /run.sh \
   && install -D /opt/quoll/docker/run.sh /opt/bitnami/scripts/zookeeper/run.sh \
   && install -D /opt/quoll/docker/run.sh /etc/confluent/docker/run \
   && ln -s /opt/quoll/docker/keytool.sh /opt/quoll/bin/keytool \
-  && groupadd --non-unique --gid 1000 zookeeper \
-  && useradd --non-unique --uid 1000 --gid 1000 --no-create-home --home-dir /data zookeeper
+  && install /opt/quoll/docker/chown.sh /usr/local/bin/chown
 # A NODE_IMAGE before 22.14 lacks this flag.
 RUN node --disable-sigusr1 -e 0 || sed -i 's/ --disable-sigusr1//' docker/node.sh
 ENV PATH=/opt/quoll/bin:$PATH ZOO_CONF_DIR=/conf ZOO_DATA_DIR=/data ZOO_DATA_LOG_DIR=/datalog ZOO_LOG_DIR=/logs

@@ -123,6 +123,13 @@ test('a link that no longer replaces a directory does not lead to an empty tree'
   await assertHas(service, '/old');
 });
 
+test('a derived image can add the user zookeeper, and replace the user node', async () => {
+  const users = `RUN userdel node && useradd --uid 1000 app
+RUN groupadd zookeeper && useradd --uid 1001 --gid zookeeper zookeeper && chown zookeeper /logs`;
+  const service = new Service({ image: await derive(IMAGE, users) });
+  assert.equal(await service.run('stat', '--format=%u %U', '/logs'), '1001 zookeeper');
+});
+
 test('client containers connect, also with the variables of a link', async () => {
   await new Service({}).up(/binding to port 0\.0\.0\.0\/0\.0\.0\.0:2181/);
   const env = {

@@ -129,6 +129,18 @@ export async function startScriptsAfterEntryPoint() {
   }
 }
 
+export async function chownKnowsZooKeeper() {
+  const owner = (commands) =>
+    inImage(`cd /mnt; : >zookeeper; ${commands}; stat -c %u:%g zookeeper`);
+  const noUser = 'sed -i /^zookeeper/d /etc/passwd';
+  assert.equal(await owner(`${noUser}; chown.sh -R -h zookeeper zookeeper`), '1000:0');
+  assert.equal(await owner(`${noUser}; chown.sh zookeeper:zookeeper zookeeper`), '1000:1000');
+  assert.equal(await owner(`${noUser}; chown.sh -h 7:8 zookeeper`), '7:8');
+  assert.equal(await owner(`${noUser}; chown.sh --reference=/data zookeeper`), '1000:0');
+  assert.equal(await owner('chown.sh zookeeper zookeeper'), '1001:0');
+  await assert.rejects(owner('chown.sh nobody zookeeper'), { stderr: /^chown: invalid user/ });
+}
+
 export async function rootIgnoresOptionsOfNode() {
   const script = `echo 'require("fs").writeFileSync("/mnt/ran", "")' >/data/hook.js
     ${START}; ls /mnt /tmp`;
