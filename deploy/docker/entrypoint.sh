@@ -40,9 +40,11 @@ is_plain_client() {
 # file at one of these paths does not.
 calls_start_script() {
   local script before=$'[[:space:];&|(]["\']?' after='[^[:alnum:]_./-]'
-  # The command needs the files before that, or writes a script of its own at that path.
+  # The command needs the files before that.
   [[ $* != *zkServer* && $* != *.cfg* ]] || return 1
   for script in /run.sh /opt/bitnami/scripts/zookeeper/run.sh /etc/confluent/docker/run; do
+    # A command that names the script twice may first replace it.
+    [[ $* != *"$script"*"$script"* ]] || return 1
     [[ " $* " =~ $before"$script"$after && -f $script && -r $script ]] || continue
     [[ $(tr -d '\0' <"$script") != "$(<"$here/run.sh")" ]] || return 0
   done

@@ -127,6 +127,10 @@ export async function startScriptsAfterEntryPoint() {
   ]) {
     assert.equal(await inImage(`echo ls /conf >${path}; entrypoint.sh ${command}`), 'zoo.cfg');
   }
+  for (const copy of ['cp /mnt/run.sh /', 'cat </mnt/run.sh >/run.sh']) {
+    const script = `echo ls /conf >/mnt/run.sh; entrypoint.sh sh -c '${copy} && sh /run.sh'`;
+    assert.equal(await inImage(script), 'zoo.cfg', copy);
+  }
 }
 
 export async function chownKnowsZooKeeper() {
