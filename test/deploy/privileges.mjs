@@ -133,6 +133,22 @@ export async function startScriptsAfterEntryPoint() {
   }
 }
 
+export async function seedThroughLink() {
+  for (const [data, env] of [
+    ['/data', {}],
+    ['/bitnami/zookeeper/data', { ALLOW_ANONYMOUS_LOGIN: 'yes' }],
+  ]) {
+    const script = `volume ${data}; install -D /dev/null /mnt/version-2/snapshot.1; ln -s /mnt ${data}/seed
+      entrypoint.sh sh -c 'cp -r ${data}/seed/* ${data} && zkServer.sh start-foreground'
+      grep dataDir /conf/zoo.cfg`;
+    assert.equal(await inImage(script, env), `serve as 1000\ndataDir=${data}`);
+  }
+  // This zoo.cfg would lack the log directory, also after the links have been corrected.
+  const links = `for name in data log; do install -D /dev/null /mnt/$name/version-2/log.1
+    ln -s /mnt/$name /var/lib/zookeeper/$name; done; entrypoint.sh ls /conf`;
+  assert.equal(await inImage(links, { ZOOKEEPER_CLIENT_PORT: '2181' }), '');
+}
+
 export async function chownKnowsZooKeeper() {
   const owner = (commands) =>
     inImage(`cd /mnt; : >zookeeper; ${commands}; stat -c %u:%g zookeeper`);

@@ -14,7 +14,11 @@ import { dirname } from 'node:path';
 import { shellWord } from '../../base/shell-word.ts';
 import { containerMounts } from '../../io/node/files/mounts.ts';
 import { replaceFile } from '../../io/node/files/replace-file.ts';
-import { containsData, misplacedLinkError } from '../../runtime/startup/volumes.ts';
+import {
+  containsData,
+  linkHidesOtherDirectory,
+  misplacedLinkError,
+} from '../../runtime/startup/volumes.ts';
 import { changeOwner, changeOwnerOfFile } from './change-owners.ts';
 import { Refusal } from './container.ts';
 import { planOwners, volumesAmong } from './owners-plan.ts';
@@ -59,6 +63,8 @@ async function findMisplacedLink({ files, served }: StartPlan): Promise<string |
   if (files.length === 0 || served === null || mounts === undefined) return null;
   const error = await misplacedLinkError(mounts, served);
   if (error === null) return null;
+  // A script may copy the data through the link, and then needs the files to start the server.
+  if (argument !== 'server' && !(await linkHidesOtherDirectory(mounts, served))) return null;
   const own = [served.dataDir, served.dataLogDir].map(mounts.realPathOf);
   const hasData = await Promise.all(own.map((directory) => containsData(mounts, directory)));
   return hasData.includes(true) ? null : error.message;

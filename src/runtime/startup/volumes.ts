@@ -94,7 +94,25 @@ export async function misplacedLinkError(
   if (mounts === undefined) return null;
   const own = [dataDir, dataLogDir].map(mounts.realPathOf);
   const intended = new Set([...own, ...(own[0] === DEFAULT_DATA_DIR ? OTHER_IMAGES : [])]);
-  const searches = [...intended].flatMap((path) =>
+  return findLinkFor(mounts, [...intended], own);
+}
+
+/** Whether a misplaced link may have kept the image from choosing another directory. */
+export async function linkHidesOtherDirectory(
+  mounts: ContainerMounts,
+  { dataDir, dataLogDir }: Directories,
+): Promise<boolean> {
+  const own = [dataDir, dataLogDir].map(mounts.realPathOf);
+  const unused = OTHER_IMAGES.filter((path) => !own.includes(path));
+  return (await findLinkFor(mounts, unused, own)) !== null;
+}
+
+async function findLinkFor(
+  mounts: ContainerMounts,
+  intended: readonly string[],
+  own: readonly string[],
+): Promise<MisplacedLinkError | null> {
+  const searches = intended.flatMap((path) =>
     [path, ...IMAGE_DIRECTORIES.filter((parent) => path.startsWith(`${parent}/`))].map(
       (directory) => findLinkToData(mounts, directory, path, own),
     ),
