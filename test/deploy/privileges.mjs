@@ -1,6 +1,7 @@
 // What root does with files that the server's user can change. Needs root.
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
+import { hostname } from 'node:os';
 import { imageEnv } from './container.mjs';
 import { deployPath, makeDirectory, run } from './programs.mjs';
 
@@ -159,6 +160,15 @@ export async function chownKnowsZooKeeper() {
   assert.equal(await owner(`${noUser}; chown.sh --reference=/data zookeeper`), '1000:0');
   assert.equal(await owner('chown.sh zookeeper zookeeper'), '1001:0');
   await assert.rejects(owner('chown.sh nobody zookeeper'), { stderr: /^chown: invalid user/ });
+}
+
+export async function scriptWritesId() {
+  const env = {
+    ZOO_DATA_DIR: '/data/new',
+    ZOO_SERVERS: `server.1=other.invalid:2888:3888;2181 server.2=${hostname()}:2888:3888;2181`,
+  };
+  const script = "entrypoint.sh sh -c 'ls /data/new; echo 2 >/data/new/myid'; cat /data/new/myid";
+  assert.equal(await inImage(script, env), '2');
 }
 
 export async function rootIgnoresOptionsOfNode() {

@@ -52,6 +52,7 @@ async function configure(): Promise<void> {
     await write(file);
     if (container.uid === 0) handOver(file);
   }
+  if (misplacedLink === null && plan.idDirectory !== null) tryToCreate(plan.idDirectory);
   for (const [name, value] of Object.entries(plan.exported)) {
     writeSync(1, `export ${name}=${shellWord(value)}\n`);
   }
@@ -106,6 +107,14 @@ async function write({ path, text, isSecret }: NewFile): Promise<void> {
     const { code } = error as NodeJS.ErrnoException;
     const advice = permissionAdvice(container, dirname(path));
     throw new Refusal(`cannot write ${path} (${code}); ${advice}`);
+  }
+}
+
+function tryToCreate(directory: string): void {
+  try {
+    mkdirSync(directory, { recursive: true });
+  } catch {
+    // The command may not need it, and reports its own failure to write there.
   }
 }
 

@@ -22,6 +22,8 @@ export interface NewFile {
 
 export interface StartPlan {
   readonly files: readonly NewFile[];
+  /** The directory to create for a `myid` that the container's command writes. */
+  readonly idDirectory: string | null;
   /** Variables to set for the container's command. */
   readonly exported: Readonly<Record<string, string>>;
   readonly warnings: readonly string[];
@@ -81,7 +83,8 @@ function plan(draft: Draft, command: Command, words: readonly string[]): StartPl
     !dataDir || server.overridesDirectory
       ? null
       : { dataDir, dataLogDir: values.get('dataLogDir') || dataDir };
-  return { files, exported: exportedVariables(draft), warnings, served };
+  const idDirectory = id.isLeftToCommand ? directories.data : null;
+  return { files, idDirectory, exported: exportedVariables(draft), warnings, served };
 }
 
 function exportedVariables({ container, variables, directories, exported }: Draft) {

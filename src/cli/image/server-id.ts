@@ -35,6 +35,8 @@ export function useId(draft: Draft, variable: string): void {
 export interface IdPlan {
   /** The id to write into `myid`, or null to leave that file alone. */
   readonly newId: string | null;
+  /** The container's command has to write `myid`. */
+  readonly isLeftToCommand?: boolean;
   readonly warnings: readonly string[];
 }
 
@@ -104,7 +106,8 @@ function planDefaultId(
   const problem = `${variable} is not set, and the default id 1 is wrong, because the host name ${container.hostName} belongs to server.${ownIds[0]}; set ${variable}=${ownIds[0]}, or in a StatefulSet set QUOLL_POD_NAME to the pod's name`;
   if (command === 'server' && usesOwnFiles) throw new Refusal(problem);
   // A script may write myid itself, and another directory may have one.
-  return { newId: command === 'server' ? '1' : null, warnings: [problem] };
+  if (command === 'server') return { newId: '1', warnings: [problem] };
+  return { newId: null, isLeftToCommand: true, warnings: [problem] };
 }
 
 function isSamePath(a: string, b: string): boolean {
