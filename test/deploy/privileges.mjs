@@ -171,6 +171,13 @@ export async function scriptWritesId() {
   assert.equal(await inImage(script, env), '2');
 }
 
+export async function scriptSeesNoServiceLinks() {
+  const env = { ZOOKEEPER_PORT: 'tcp://127.0.0.1:2181', 'ZOO_a b': 'tcp://127.0.0.1:1' };
+  const script = "entrypoint.sh sh -c 'echo port=$ZOOKEEPER_PORT'";
+  assert.equal(await inImage(script, env), 'port=');
+  assert.equal(await inImage(script, { ZOOKEEPER_PORT: '2182' }), 'port=2182');
+}
+
 export async function rootIgnoresOptionsOfNode() {
   const script = `echo 'require("fs").writeFileSync("/mnt/ran", "")' >/data/hook.js
     ${START}; ls /mnt /tmp`;

@@ -1,7 +1,7 @@
 /**
  * The program that deploy/docker/entrypoint.sh runs. It carries out the plans.
  *
- *   configure server|other ...  Writes the files, and prints the shell's `export` commands.
+ *   configure server|other ...  Writes the files, and prints commands that set variables.
  *                               The arguments are the `Command` and the container's command.
  *   change-owners server|root   Chooses the server's uid, and prepares the directories for it.
  *                               The argument is the `Writer`.
@@ -53,6 +53,7 @@ async function configure(): Promise<void> {
     if (container.uid === 0) handOver(file);
   }
   if (misplacedLink === null && plan.idDirectory !== null) tryToCreate(plan.idDirectory);
+  for (const name of plan.unset) writeSync(1, `unset ${name}\n`);
   for (const [name, value] of Object.entries(plan.exported)) {
     writeSync(1, `export ${name}=${shellWord(value)}\n`);
   }

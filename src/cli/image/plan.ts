@@ -26,6 +26,8 @@ export interface StartPlan {
   readonly idDirectory: string | null;
   /** Variables to set for the container's command. */
   readonly exported: Readonly<Record<string, string>>;
+  /** Variables to remove first, because a script would take ZOOKEEPER_PORT=tcp://... for a port. */
+  readonly unset: readonly string[];
   readonly warnings: readonly string[];
   /** The server's directories, or null if its file does not decide them. */
   readonly served: { readonly dataDir: string; readonly dataLogDir: string } | null;
@@ -84,7 +86,8 @@ function plan(draft: Draft, command: Command, words: readonly string[]): StartPl
       ? null
       : { dataDir, dataLogDir: values.get('dataLogDir') || dataDir };
   const idDirectory = id.isLeftToCommand ? directories.data : null;
-  return { files, idDirectory, exported: exportedVariables(draft), warnings, served };
+  const unset = draft.variables.serviceLinks;
+  return { files, idDirectory, exported: exportedVariables(draft), unset, warnings, served };
 }
 
 function exportedVariables({ container, variables, directories, exported }: Draft) {

@@ -14,10 +14,13 @@ export class Variables {
   private readonly values = new Map<string, string>();
   /** The names that some part of the start understands. */
   private readonly known = new Set<string>();
+  /** The names of the variables that describe another service, and count as unset. */
+  readonly serviceLinks: string[] = [];
 
   constructor(all: Container['variables']) {
     for (const [name, value = ''] of Object.entries(all)) {
       if (!describesService(name, all)) this.values.set(name, withoutLineEnd(value));
+      else if (SHELL_NAME.test(name)) this.serviceLinks.push(name);
     }
   }
 
