@@ -165,7 +165,8 @@ it('a client with over 128 MiB of unread replies stays connected with more memor
   const [small, large] = [4_096, 8_192].map((mib) => {
     const { server, zk } = start(mib);
     zk.peer.reading = false;
-    server.exchange(zk.peer, create('/b'), reads(46), reads(46), reads(46), create('/c'));
+    const outgrown = times(3, () => reads(46, '/b'));
+    server.exchange(zk.peer, create('/b', MEGABYTE), ...outgrown, create('/c'));
     return { server, isClosed: zk.peer.closed };
   });
   expect([small.isClosed, large.isClosed]).toEqual([true, false]);
@@ -175,9 +176,10 @@ it('a client with over 128 MiB of unread replies stays connected with more memor
 it('the replies to reads that a write follows are limited for all clients together', () => {
   const { server } = start(512);
   const peers = times(8, () => server.client());
-  for (const peer of peers) {
+  const value = 'x'.repeat(30_000);
+  for (const [i, peer] of peers.entries()) {
     peer.reading = false;
-    server.exchange(peer, set('/', ''), reads(15), set('/', ''));
+    server.exchange(peer, create(`/${i}`, value), reads(500, `/${i}`), set('/', ''));
   }
   // Twice the limit of 32 MiB, and the reply that exceeds it.
   expect(peers.map(({ closed }) => closed)).toEqual(times(8, (i) => i >= 5));

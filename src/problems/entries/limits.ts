@@ -60,7 +60,7 @@ const DETAILS: Readonly<Record<LimitName, ProblemDetails>> = {
   'large-reads': { causes: 'ClickHouse clients read many znodes in each request.' },
   'unread-output': {
     causes:
-      'A client has stalled, and is not reading its replies or events. Or it has sent reads and then a write, and the values have grown while the reads waited, most often on a follower that lags. Or many clients have each sent a read with a large reply and then a write, at the same time.',
+      'A client has stalled, and is not reading its replies or events. Or it has sent reads and then a write, and the values have grown while the reads waited, most often on a follower that lags.',
     logs: [
       'connection closed: output buffer limit exceeded by replies to reads that a write follows',
       'connection closed: output buffer limit exceeded because the client is not reading its replies',
