@@ -145,7 +145,7 @@ it('a dynamic observer names its slow link and its starved CPU, until they end',
   for (const { name } of servers)
     ensemble.network.links.change([name], [observer.name], { uplink });
   await ensemble.until(zk.setData('/', VALUE));
-  expect(reasonsOf(observer)).toEqual(['large-request', 'slow-link']);
+  expect(reasonsOf(observer)).toEqual(['slow-link', 'large-request']);
   for (let i = 0; i < 20; i++) {
     observer.pause();
     await ensemble.pass(900);
