@@ -47,9 +47,10 @@ it("gives an operator all members' reports, and tells anyone else that they are 
   const [one, two] = [ensemble.run(1), ensemble.run(2)];
   await writeLargeValue(two);
   const local = ['--data-dir', `${one.directory}/data`];
+  // The followers can serve before they have connected to each other, which is a warning.
   await until(async () => {
-    const { incomplete, codes } = await status(...local);
-    return incomplete === null && codes.includes('large-request');
+    const { code, incomplete, codes } = await status(...local);
+    return code === 0 && incomplete === null && codes.includes('large-request');
   });
   // No server line has this address.
   const proxy = await TcpProxy.start(() => one.server.port);
