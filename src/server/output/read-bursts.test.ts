@@ -81,3 +81,24 @@ describe('clients that each send large reads between two writes are all answered
     burst(server, () => [WRITE, VALUES]);
   });
 });
+
+describe('a write behind large reads', () => {
+  /** The writes that reach the log before the first is applied. */
+  function submitted(server: ReturnType<typeof start>, clients: number) {
+    const peers = times(clients, () => server.client());
+    server.log.automatic = false;
+    for (const peer of peers) server.exchange(peer, WRITE, VALUES, WRITE);
+    const counts = [...server.context.connections].map(({ pending }) => pending);
+    const writes = counts.slice(-clients).map(({ count, requests }) => count - requests);
+    server.log.automatic = true;
+    server.log.finish();
+    server.clock.settle();
+    return writes;
+  }
+
+  it('shares an fsync with the earlier write while the server has memory for the replies', () => {
+    const server = start();
+    // Half of the memory holds one reply of 2 MB. It is free again after each round.
+    for (let round = 0; round < 2; round++) expect(submitted(server, 3)).toEqual([2, 1, 1]);
+  });
+});
