@@ -46,15 +46,15 @@ const ACCEPTED = {
 };
 const USUAL = Object.keys(BASELINES);
 /**
- * A burst has two cases. NAME-first is a server's first burst at full size, which also pays for
- * V8's compiler. NAME is the cheaper of two, because either can meet a full collection of its
- * set-up's garbage. That doubles the cost of `wide`, and depends on the size of the build's heap.
+ * A burst can meet a full collection of its set-up's garbage, which doubles the cost of `wide` in
+ * any build. So NAME is the cheaper of two bursts. NAME-first is a server's first burst at full
+ * size, which also pays for V8's compiler. Its server collects that garbage beforehand.
  */
 const CASES = casesFor(1).flatMap((one) => {
   if (one.kind !== 'burst') return one.kind === 'load' ? [one] : [];
   return [
     { ...one, shape: one.name, bursts: 2 },
-    { ...one, shape: one.name, bursts: 1, name: `${one.name}-first` },
+    { ...one, shape: one.name, bursts: 1, collects: true, name: `${one.name}-first` },
   ];
 });
 /**
@@ -62,6 +62,7 @@ const CASES = casesFor(1).flatMap((one) => {
  * this many times the rounds, and all of them count.
  */
 const DOUBTFUL_ROUNDS_FACTOR = 4;
+const COLLECTOR = join(import.meta.dirname, 'lib/collect-on-signal.cjs');
 const SLICE_SECONDS = 0.25;
 const SLICE_WARM_UP_SECONDS = 0.05;
 const USAGE = `npm run bench:release -- [options]
@@ -115,11 +116,12 @@ function commitOf(name) {
 
 /** Each server's CPU time for the cheapest of the case's bursts, in ms. */
 async function measureBursts(generator, servers, testCase) {
+  const afterSetUp = testCase.collects ? (server) => server.child.kill('SIGUSR2') : undefined;
   const bench = {
     // The samples are keyed by name, and all of these servers have the same.
     servers: servers.map((server, i) => Object.create(server, { name: { value: `build ${i}` } })),
     generator,
-    options: { scale: 1, longRounds: testCase.bursts },
+    options: { scale: 1, longRounds: testCase.bursts, afterSetUp },
     progress() {},
   };
   const [{ details }] = await measureBurst(bench, { ...testCase, name: testCase.shape });
@@ -161,6 +163,8 @@ async function measureRound(generator, servers, testCase) {
   try {
     for (const server of servers) {
       server.wipe();
+      if (testCase.collects)
+        server.env = { NODE_OPTIONS: `--require ${JSON.stringify(COLLECTOR)}` };
       await server.start('/');
       server.pause();
     }

@@ -110,7 +110,10 @@ export async function measureBurst({ servers, generator, options, progress }, te
   const details = Object.fromEntries(servers.map((server) => [server.name, []]));
   for (let round = 0; round < options.longRounds; round++) {
     for (const server of round % 2 ? servers.toReversed() : servers) {
-      const measure = (work, clients) => observe(generator, server, clients, work);
+      const measure = (work, clients) => {
+        options.afterSetUp?.(server);
+        return observe(generator, server, clients, work);
+      };
       const root = `/${name}-${round}`;
       const sample = await runShape(server, SHAPES[name], { root, size }, measure);
       details[server.name].push(sample);
