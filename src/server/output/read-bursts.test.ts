@@ -102,3 +102,20 @@ describe('a write behind large reads', () => {
     for (let round = 0; round < 2; round++) expect(submitted(server, 3)).toEqual([2, 1, 1]);
   });
 });
+
+it('reads between two writes are answered although other clients have since filled the memory', () => {
+  const server = start();
+  const [peer, ...others] = times(7, () => server.client());
+  const requests = [WRITE, VALUES, get('/'), get('/small'), WRITE];
+  server.log.automatic = false;
+  server.exchange(peer, ...requests);
+  for (const other of others) {
+    other.reading = false;
+    server.exchange(other, VALUES);
+  }
+  expect(server.context.pool.unreadBytes).toBeGreaterThan(2 * UNREAD_BYTES_MAX);
+  server.log.automatic = true;
+  server.log.finish();
+  server.clock.settle();
+  expect(replies(peer).map(({ err }) => err)).toEqual(requests.map(() => Err.ok));
+});

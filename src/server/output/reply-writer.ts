@@ -2,6 +2,7 @@ import { CHECKS, check } from '../../base/check.ts';
 import { OUTPUT_HIGH_WATER_BYTES, TOKEN_BYTES } from '../../base/limits.ts';
 import type { Histogram } from '../../base/summary.ts';
 import type { Writer } from '../../base/writer.ts';
+import { STAT_BYTES } from '../../changes/record.ts';
 import { XID_CHANGES } from '../../protocol/changes.ts';
 import { Err, Op, STATE_SYNC_CONNECTED, Xid } from '../../protocol/constants.ts';
 import type { ApplyOutcome } from '../../state/outcome.ts';
@@ -358,12 +359,14 @@ export class ReplyWriter implements BodyWriter {
 
   /**
    * Call it after a read that a write follows. Such reads cannot pause, so only disconnecting
-   * bounds their replies. The latest reply does not count, so that one of any allowed size is sent.
+   * bounds their replies. `waitsForReads` has already bounded those that are near their estimates.
+   * The latest reply does not count, so that one of any allowed size is sent.
    */
-  checkDeferredOutput(): void {
+  checkDeferredOutput(expectedBytes: number): void {
     const { pool } = this.owner.context;
     if (this.output.bytes <= OUTPUT_HIGH_WATER_BYTES) return;
     this.output.countMemory();
+    if (this.lastBytes <= 2 * (expectedBytes + STAT_BYTES)) return;
     if (pool.unreadBytes - this.lastBytes > pool.passedReadBytesMax) this.dropClient(true);
   }
 
