@@ -1,7 +1,7 @@
 import { copyWords, setI64, viewOf } from '../base/bytes.ts';
 import { Writer } from '../base/writer.ts';
 import { ChangeCode, NO_CHECK, PositionErr, type StreamPosition } from '../protocol/changes.ts';
-import { Perm } from '../protocol/constants.ts';
+import { Perm, STAT_BYTES } from '../protocol/constants.ts';
 import type { Acl } from '../state/acl.ts';
 import type { Effects } from '../state/effects.ts';
 import type { State } from '../state/state.ts';
@@ -15,7 +15,6 @@ import {
   NO_EFFECT,
   RecordView,
   STAT_AT,
-  STAT_BYTES,
   STAT_END,
   TIME_AT,
   writeZnode,

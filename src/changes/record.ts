@@ -23,7 +23,6 @@ export const ZXID_AT = 16;
 export const CHECK_AT = 24;
 export const TIME_AT = 28;
 export const STAT_AT = 36;
-export const STAT_BYTES = 68;
 export const STAT_END = 104;
 export const PATH_AT = 108;
 /** The size of a record without its path, data and ACLs. */

@@ -1,11 +1,11 @@
 import { parentPath } from '../base/path.ts';
 import { DecodeError, type Reader } from '../base/reader.ts';
 import { ChangeCode, NOT_AT_END, type StreamPosition } from './changes.ts';
+import { STAT_BYTES } from './constants.ts';
 import type { Stat } from './records.ts';
 
 export type ChangeType = keyof typeof ChangeCode;
 
-const STAT_BYTES = 68;
 const TYPES = new Map(Object.entries(ChangeCode).map(([type, code]) => [code as number, type]));
 
 export interface WireChange extends StreamPosition {

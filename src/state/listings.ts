@@ -1,7 +1,7 @@
 import { sharedViewOf } from '../base/bytes.ts';
 import { KEEPER_READ_BYTES_MAX } from '../base/limits.ts';
 import type { Writer } from '../base/writer.ts';
-import { Err, Perm } from '../protocol/constants.ts';
+import { Err, Perm, STAT_BYTES } from '../protocol/constants.ts';
 import { ERR_GUARDED } from '../protocol/exact.ts';
 import { ListFilter } from '../protocol/keeper.ts';
 import { permits } from './acl-rules.ts';
@@ -13,7 +13,6 @@ import type { State } from './state.ts';
 import type { BodyWriter, ReadCaller } from './state-reader.ts';
 import type { Row } from './tree/layout.ts';
 
-const STAT_BYTES = 68;
 const LENGTH_BYTES = 4;
 /** What visiting a znode counts towards the limit, whether or not the reply lists it. */
 const VISIT_BYTES = 16;

@@ -1,6 +1,6 @@
 import { RECURSIVE_DELETE_ZNODES_MAX } from '../base/limits.ts';
 import { DecodeError, type Reader } from '../base/reader.ts';
-import { CreateMode, Op } from '../protocol/constants.ts';
+import { CreateMode, Op, STAT_BYTES } from '../protocol/constants.ts';
 import {
   isMultiPartAt,
   isNodeWrite,
@@ -14,7 +14,6 @@ import type { Tree } from './tree/tree.ts';
 
 /** `type:i32 done:bool err:i32` */
 export const MULTI_HEADER_BYTES = 9;
-const STAT_BYTES = 68;
 
 type ExactOpcode = (typeof Op)['createExact' | 'setExact' | 'guard'];
 

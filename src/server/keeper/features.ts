@@ -1,6 +1,6 @@
 import { bracketed } from '../../base/format.ts';
 import { utf8Decode, utf8Encode } from '../../base/utf8.ts';
-import { Err, Op } from '../../protocol/constants.ts';
+import { Err, Op, STAT_BYTES } from '../../protocol/constants.ts';
 import {
   encodeKeeperFlags,
   KEEPER_API_VERSION,
@@ -14,7 +14,6 @@ import type { Member } from '../../state/membership.ts';
 import type { Caller } from '../caller.ts';
 import type { Services } from '../services.ts';
 
-const STAT_BYTES = 68;
 const DATA_LENGTH_AT = 52;
 const CONFIG_NODE = utf8Encode('/zookeeper/config');
 const PREFIX = utf8Encode('/keeper/');

@@ -1,6 +1,7 @@
 import { setI64 } from '../../base/bytes.ts';
 import { utf8Decode } from '../../base/utf8.ts';
 import { Writer } from '../../base/writer.ts';
+import { STAT_BYTES } from '../../protocol/constants.ts';
 import { type Arena, SLAB_MAX_BYTES } from './arena.ts';
 import type { SharedValue } from './large-blobs.ts';
 import {
@@ -36,8 +37,6 @@ import type { ZnodeRows } from './rows.ts';
 const SLASH = 0x2f;
 const CONTAINER_OWNER_HIGH: number = 0x80000000 | 0;
 const TTL_TOP_BYTE = 0xff;
-/** The size of a Stat on the wire. */
-const STAT_BYTES = 68;
 
 /** What can be read of a znode, given its row. */
 export abstract class ZnodeReader {
