@@ -443,11 +443,11 @@ describe('what the superblock records', () => {
 
 describe('the point of a restore', () => {
   it.each<[LogPosition, RegExp]>([
-    [{ zxid: 2 }, /^refused: .*the retained log starts later/],
+    [{ zxid: 2 }, /^refused: .*the retained log starts later.*longer history/],
     [{ zxid: 3 }, /^zxid 3$/],
     [{ zxid: 7 }, /^zxid 7$/],
     [{ zxid: 10 }, /^refused: .*the log has no zxid 0xa; the replay stopped at 0x9/],
-    [{ timeMs: 2_999 }, /^refused: .*the retained log starts later/],
+    [{ timeMs: 2_999 }, /^refused: .*the retained log starts later.*longer history/],
     [{ timeMs: 3_000 }, /^zxid 3$/],
     [{ timeMs: 5_000 }, /^zxid 5$/],
     [{ timeMs: 10_000 }, /^zxid 9$/],
