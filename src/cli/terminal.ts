@@ -23,7 +23,7 @@ const FULL_PIPE_RETRY_MS = 10;
 const unwrittenErrors: string[] = [];
 
 export function processTerminal(): Terminal {
-  if (fstatSync(process.stdout.fd).isFile()) process.stdout._write = writeCompletely;
+  if (isOutputFile()) process.stdout._write = writeCompletely;
   // The reader may exit at any time, as `head` does. That is not an error, least of all for a
   // server.
   let outFailure: Error | null = null;
@@ -39,6 +39,15 @@ export function processTerminal(): Terminal {
     outColours: wantsColours(process.stdout.isTTY, process.env),
     errColours: wantsColours(process.stderr.isTTY, process.env),
   };
+}
+
+function isOutputFile(): boolean {
+  try {
+    return fstatSync(process.stdout.fd).isFile();
+  } catch {
+    // Under Wine, fstat fails for output that a Unix shell has redirected. Writes to it work.
+    return false;
+  }
 }
 
 function writeError(text: string): void {
