@@ -54,6 +54,7 @@ function canUseBundle(path) {
 /** Maps each module that the tests import to a file that exports the same names from the bundle. */
 async function bundleImports(tests) {
   const modules = [...new Set(tests.flatMap(importsOf))];
+  if (modules.length === 0) return new Map();
   mkdirSync('.tmp/test-bundles', { recursive: true });
   const dir = mkdtempSync(resolve('.tmp/test-bundles/run-'));
   process.on('exit', () => rmSync(dir, { recursive: true, force: true }));
