@@ -51,7 +51,7 @@ export class ChildList {
 
   /** `zxid` is the state's. */
   update(tree: Tree, parent: Row, zxid: number, added: WalkedChildren): void {
-    added.clear();
+    added.clear(tree.childCount(parent) - this.count);
     const newestKept = added.addNewer(tree, tree.firstChild(parent), this.zxid);
     if (!this.keepOnly(tree, tree.childCount(parent) - added.count)) {
       this.count = this.size = 0;

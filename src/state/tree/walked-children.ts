@@ -17,6 +17,8 @@ import type { Tree } from './tree.ts';
 
 /** Of the length ahead of each name. */
 export const LENGTH_BYTES = 4;
+/** Bounds the memory that is wasted if the first names are much longer than the others. */
+const GROWTH_MAX = 16;
 
 /**
  * Scratch space for the children that one walk visits. The tree has the newest child first and a
@@ -30,12 +32,15 @@ export class WalkedChildren {
   /** The number of children, and the size of their names as jute strings. */
   count = 0;
   size = 0;
+  private expectedCount = 0;
 
   get memoryBytes(): number {
     return this.names.length + this.rows.byteLength;
   }
 
-  clear(): void {
+  /** Begins a walk that visits at least `expectedCount` children. */
+  clear(expectedCount: number): void {
+    this.expectedCount = expectedCount;
     this.count = this.size = 0;
   }
 
@@ -80,9 +85,12 @@ export class WalkedChildren {
     rows.set(this.rows.subarray(this.rows.length - this.count), index);
   }
 
+  /** Grows in few steps, because the discarded arrays of a wide list can start a full collection. */
   private grow(size: number): void {
-    const names = new Uint8Array(Math.max(2 * size, this.names.length));
-    const rows = new Int32Array(Math.max(2 * this.count, this.rows.length));
+    const count = this.count + 1;
+    const factor = Math.min(Math.floor(this.expectedCount / count) + 2, GROWTH_MAX);
+    const names = new Uint8Array(Math.max(factor * size, this.names.length));
+    const rows = new Int32Array(Math.max(factor * count, this.rows.length));
     this.copyTo(names, names.length - this.size, rows, rows.length - this.count);
     this.names = names;
     this.view = viewOf(names);
