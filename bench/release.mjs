@@ -22,7 +22,6 @@ import { median, quantile } from './lib/stats.mjs';
 /**
  * The usual cases, each with the release that was best in it on the Node.js LTS. Against the latest
  * release alone, small losses would add up. Replace a commit only with that of a better release.
- * The first bursts start from 0.9.0; an earlier release may have been better in them.
  */
 const BASELINES = {
   'reads-64x16': 'f88a6c9f',
@@ -31,9 +30,9 @@ const BASELINES = {
   'writes-64x1': 'cd1e077',
   'multis-64x4': 'e47a573',
   fanout: 'e47a573',
-  'fanout-first': '0898fb50',
+  'fanout-first': 'e47a573',
   wide: 'f2a0e274',
-  'wide-first': '0898fb50',
+  'wide-first': 'f2a0e274',
 };
 /**
  * Known efficiencies below 1 against a baseline. The limit is multiplied by them, and such a case
@@ -43,6 +42,8 @@ const ACCEPTED = {
   // cd1e077 has no change buffer, which costs about 3 %. Profiles spread the rest over the
   // statistics of each write and V8's compiler.
   'writes-64x1': { efficiency: 0.92, since: '5398134a' },
+  // The main thread takes no longer, but V8's background threads take about 130 ms more, once.
+  'fanout-first': { efficiency: 0.9, since: '0898fb50' },
 };
 const USUAL = Object.keys(BASELINES);
 /**
