@@ -75,6 +75,9 @@ it.each([
   [['', 'old', 'old'], 1, ['2>3'], true],
   [['', '', '', '', ''], 1, ['2>3', '3>4', '2>4'], true],
   [['', '', '', '', ''], 1, ['2>3', '3>4', '4>5', '5>2'], false],
+  [['', 'late', '', '', ''], 5, ['4>3'], false],
+  [['', 'hung', '', '', ''], 5, ['4>3'], true],
+  [['', 'late', '', '', ''], 5, ['4>2'], true],
 ])('voters %j without server %d and with the cuts %j: %s', (faults, id, cuts, safe) => {
   expect(judge(faults, id, {}, cuts).safe).toBe(safe);
 });

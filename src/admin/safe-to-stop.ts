@@ -93,7 +93,11 @@ function judgeQuorum(
     return { safe: false, code: 'quorum-at-risk', message, ready, notReady };
   }
   const broken = brokenLinks(ready, reports);
-  const safe = electorates(ready, broken).some(isQuorum);
+  const candidates = electorates(ready, broken);
+  // A running voter that is not ready still votes. It can elect a leader that cannot commit.
+  const unready = others.filter((id) => !ready.includes(id) && reports.some((r) => r.id === id));
+  const mayStall = candidates.some((ids) => !isQuorum(ids) && isQuorum([...ids, ...unready]));
+  const safe = candidates.some(isQuorum) && !mayStall;
   const count = `${ready.length} of ${spec.voters.length} voters would remain`;
   const outcome =
     isQuorum(ready) && !safe

@@ -46,7 +46,8 @@ export function assess(poll: EnsemblePoll): Judgement {
     .flatMap((member) => [...memberFindings(member, members, reachability)])
     .map((one) => ({ ...one, advice: withRecovery(one.advice, one.reason ?? '', recovery) }));
   findings.push(...ensembleFindings(poll));
-  const voters = quorum?.voters.map(({ id }) => id).filter((id) => memberIdsOf(up).has(id)) ?? [];
+  const voterIds = quorum?.voters.map(({ id }) => id) ?? [];
+  const voters = voterIds.filter((id) => memberIdsOf(up).has(id));
   const broken = brokenLinks(voters, up.flatMap(reportOf));
   if (broken.length > 0) findings.push(finding('votes-not-exchanged', brokenLinksText(broken)));
   findings.push(...observerFindings({ members: up, quorum }));
@@ -58,8 +59,10 @@ export function assess(poll: EnsemblePoll): Judgement {
   const status = has('error') ? 'unavailable' : has('warning') ? 'degraded' : 'healthy';
   const isStandalone = quorum === null && members.some(({ mode }) => mode === 'standalone');
   // A server that only its peers can reach is up, but has reported nothing.
-  const writable = up.filter(({ service }) => service?.countsForQuorum !== false);
-  const tolerance = quorum && failureTolerance(quorum, memberIdsOf(writable), broken);
+  const writable = memberIdsOf(up.filter(({ service }) => service?.countsForQuorum !== false));
+  const running = memberIdsOf(reachability.all('up', 'behind'));
+  const unready = voterIds.filter((id) => running.has(id) && !writable.has(id));
+  const tolerance = quorum && failureTolerance(quorum, writable, broken, unready);
   const isKnown =
     tolerance !== null && (tolerance >= 0 || outage !== null || unchecked.length === 0);
   const failuresTolerated = isKnown ? Math.max(0, tolerance) : isStandalone ? 0 : null;

@@ -4,19 +4,24 @@ import { type BrokenLink, electorates } from '../vote-links.ts';
 /**
  * How many more voters can fail in the worst case. Negative if `up` is not a quorum. N failures
  * leave a leader if N + 1 voters each have an electorate that survives N failures. With several
- * broken links, the ensemble may survive more.
+ * broken links, the ensemble may survive more. The `unready` voters run but acknowledge no write.
+ * They still vote, so they can elect a leader that reaches too few of the others to commit.
  */
 export function failureTolerance(
   spec: QuorumSpec,
   up: ReadonlySet<number>,
   broken: readonly BrokenLink[] = [],
+  unready: readonly number[] = [],
 ): number {
   if (broken.length === 0) return quorumTolerance(spec, up);
   const voters = spec.voters.map(({ id }) => id).filter((id) => up.has(id));
-  const tolerances = electorates(voters, broken)
-    .map((electorate) => quorumTolerance(spec, new Set(electorate)))
-    .sort((a, b) => b - a);
-  return tolerances.filter((tolerance, rank) => tolerance >= rank).length - 1;
+  const toleranceOf = (ids: readonly number[]): number => quorumTolerance(spec, new Set(ids));
+  const candidates = electorates(voters, broken);
+  const tolerances = candidates.map(toleranceOf).sort((a, b) => b - a);
+  const withLeader = tolerances.filter((tolerance, rank) => tolerance >= rank).length - 1;
+  if (unready.length === 0) return withLeader;
+  const electable = candidates.filter((ids) => toleranceOf([...ids, ...unready]) >= 0);
+  return Math.min(withLeader, ...electable.map((ids) => Math.max(0, toleranceOf(ids))));
 }
 
 function quorumTolerance(spec: QuorumSpec, up: ReadonlySet<number>): number {

@@ -10,7 +10,7 @@ const SURVIVES = 'writes go on after as many failures as the status allows';
 const HEALTHY = 'a healthy ensemble has its data after a restart';
 const ADVICE = 'a finding ends when its advice is followed';
 const WORKS = 'no verdict is stricter than the truth';
-const ELECTABLE = 'electorates(ready, broken).some(isQuorum)';
+const ELECTABLE = 'candidates.some(isQuorum) && !mayStall';
 
 /** Probes and reports that say something false about a server that is otherwise correct. */
 export const VERDICT_BUGS: readonly PlantedBug[] = [
@@ -43,9 +43,7 @@ export const VERDICT_BUGS: readonly PlantedBug[] = [
     ...after(['replacement']),
     name: 'the failure tolerance counts a vote that a peer ignores',
     breaks: SURVIVES,
-    edits: [
-      edit('admin/health/assess.ts', 'memberIdsOf(writable), broken)', 'memberIdsOf(writable))'),
-    ],
+    edits: [edit('admin/health/assess.ts', 'writable, broken, unready)', 'writable)')],
   },
   {
     ...after(['fullDisk']),
