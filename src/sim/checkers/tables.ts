@@ -26,6 +26,7 @@ const FILLING = [
   'DigestCheck.own', // DIGESTS_MAX
   'DigestVotes', // DIGESTS_MAX
   'IdentitiesCache', // BYTES_MAX
+  'InMemoryLog', // retainBytes and SLOTS_RETAINED_MAX, which a leader does not fill
   'LargeBlobs', // SPARES_MAX
   'MemberTable.buried', // GOSSIP_TOMBSTONES_MAX
   'NamespaceTraffic', // NAMESPACES_MAX
