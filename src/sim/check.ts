@@ -38,7 +38,7 @@ export interface Terms {
   /** When the run ended, and how long it had been free of faults by then. */
   readonly endUs: number;
   readonly quietUs: number;
-  /** The servers' tick, if the run had no faults; otherwise absent. */
+  /** The servers' tick, if the run had no faults and one site; otherwise absent. */
   readonly calmTickMs?: number | undefined;
 }
 

@@ -403,7 +403,7 @@ export class Simulation {
 
   private judge(): Result {
     const { nemesis, cluster, world } = this;
-    const { servers, spares, nearWraps, ageBits, faults, lines } = this.options;
+    const { servers, spares, nearWraps, ageBits, faults, lines, sites } = this.options;
     const standings = cluster.everyone.map((server) => ({
       id: server.id,
       follows: cluster.joined.includes(server),
@@ -420,7 +420,7 @@ export class Simulation {
       roundTripMs: this.options.roundTripMs,
       endUs: world.nowUs,
       quietUs: this.isSettled ? SETTLING_MS * 1_000 : 0,
-      calmTickMs: faults.length === 0 ? tickTimeOf(lines) : undefined,
+      calmTickMs: faults.length === 0 && sites === 1 ? tickTimeOf(lines) : undefined,
     });
     const falseAlarms = cluster.servers
       .filter((server) => cluster.reportedRollbacks.has(server.id) && !server.mayHaveLostData)

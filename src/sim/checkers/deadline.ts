@@ -8,7 +8,8 @@ const DRIFT = 0.08;
 /**
  * Without faults, a dead client's session is closed within its timeout plus one tick (programmer's
  * guide, "ZooKeeper Sessions"). This holds for sessions that were attached once, at a feature level
- * with grants, and under the leader that expires them.
+ * with grants, and under the leader that expires them. It needs a fast link, because the report and
+ * the expiry must both reach their servers within a quarter of the tick.
  */
 export function checkDeadline(
   { history, log }: Evidence,
