@@ -112,6 +112,22 @@ it('a list takes no memory for changes that nobody reads, and releases it when i
   expect(childLists.bytes).toBeLessThan(bytes / 2);
 });
 
+it.each([
+  ['short', 4],
+  ['long', 200],
+])('a list that grew in steps is right after a large delete, beside %s names', (_, length) => {
+  const server = serverAfter(...family('/other', 32, length), ...family('/p', 30, 10));
+  const client = server.client();
+  const path = (index: number) => `/p/${nameOf(index, 10)}`;
+  const listed = (...changes) => namesOf(server.exchange(client, ...changes, list('/p')).at(-1));
+  server.exchange(client, list('/other'));
+  for (let count = 30; count < 300; count += 10)
+    listed(...times(10, (i) => create(path(count + i))));
+  const rest = times(100, (i) => nameOf(200 + i, 10));
+  expect(listed(...times(200, (i) => remove(path(i))))).toEqual(rest);
+  expect(listed(remove(path(210)))).toEqual(rest.toSpliced(10, 1));
+});
+
 it('the cache forgets a row that another znode has moved into', () => {
   // /b gets the highest row, and /b/y the one that /gap leaves.
   const before = ['/a', '/a/x', '/gap', '/b'].map((path) => create(path));

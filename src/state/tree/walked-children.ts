@@ -38,9 +38,9 @@ export class WalkedChildren {
     return this.names.length + this.rows.byteLength;
   }
 
-  /** Begins a walk that visits at least `expectedCount` children. */
+  /** Begins a walk that visits at least `expectedCount` children, which may be negative. */
   clear(expectedCount: number): void {
-    this.expectedCount = expectedCount;
+    this.expectedCount = Math.max(0, expectedCount);
     this.count = this.size = 0;
   }
 
