@@ -76,7 +76,8 @@ it.each([
   [['', '', '', '', ''], 1, ['2>3', '3>4', '2>4'], true],
   [['', '', '', '', ''], 1, ['2>3', '3>4', '4>5', '5>2'], false],
   [['', 'late', '', '', ''], 5, ['4>3'], false],
-  [['', 'hung', '', '', ''], 5, ['4>3'], true],
+  [['', 'hung', '', '', ''], 5, ['4>3'], false],
+  [['', 'hung', '', '', ''], 5, ['4>3', '1>2', '3>2', '4>2', '5>2'], true],
   [['', 'late', '', '', ''], 5, ['4>2'], true],
 ])('voters %j without server %d and with the cuts %j: %s', (faults, id, cuts, safe) => {
   expect(judge(faults, id, {}, cuts).safe).toBe(safe);

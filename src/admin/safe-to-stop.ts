@@ -8,6 +8,7 @@ import {
   brokenLinks,
   brokenLinksText,
   electorates,
+  isVoting,
   type VoteLinks,
 } from './vote-links.ts';
 
@@ -95,7 +96,7 @@ function judgeQuorum(
   const broken = brokenLinks(ready, reports);
   const candidates = electorates(ready, broken);
   // A running voter that is not ready still votes. It can elect a leader that cannot commit.
-  const unready = others.filter((id) => !ready.includes(id) && reports.some((r) => r.id === id));
+  const unready = others.filter((id) => !ready.includes(id) && isVoting(id, reports));
   const mayStall = candidates.some((ids) => !isQuorum(ids) && isQuorum([...ids, ...unready]));
   const safe = candidates.some(isQuorum) && !mayStall;
   const count = `${ready.length} of ${spec.voters.length} voters would remain`;

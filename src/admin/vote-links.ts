@@ -35,6 +35,11 @@ export function electorates(voters: readonly number[], broken: readonly BrokenLi
   });
 }
 
+/** True also for a server that has not answered, because its peers may still reach it. */
+export function isVoting(id: number, reports: readonly VoteLinks[]): boolean {
+  return reports.some(({ votesWith }) => votesWith?.includes(id));
+}
+
 export function brokenLinksText(broken: readonly BrokenLink[]): string {
   const named = broken.slice(0, LINKS_NAMED_MAX).map(([a, b]) => `${a} and ${b}`);
   const more = broken.length > named.length ? ', and others' : '';

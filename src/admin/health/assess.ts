@@ -1,7 +1,7 @@
 import { codesWhere } from '../../server/service/reasons.ts';
 import { excessiveLag } from '../lag-limits.ts';
 import { judgeStop, STANDALONE, type StopVerdict, type VoterReport } from '../safe-to-stop.ts';
-import { brokenLinks, brokenLinksText } from '../vote-links.ts';
+import { brokenLinks, brokenLinksText, isVoting } from '../vote-links.ts';
 import { ensembleFindings, observerFindings } from './ensemble-findings.ts';
 import { type EnsemblePoll, type PolledMember, REJECTED } from './facts.ts';
 import { finding, type HealthFinding } from './finding.ts';
@@ -48,7 +48,8 @@ export function assess(poll: EnsemblePoll): Judgement {
   findings.push(...ensembleFindings(poll));
   const voterIds = quorum?.voters.map(({ id }) => id) ?? [];
   const voters = voterIds.filter((id) => memberIdsOf(up).has(id));
-  const broken = brokenLinks(voters, up.flatMap(reportOf));
+  const reports = up.flatMap(reportOf);
+  const broken = brokenLinks(voters, reports);
   if (broken.length > 0) findings.push(finding('votes-not-exchanged', brokenLinksText(broken)));
   findings.push(...observerFindings({ members: up, quorum }));
   findings.sort((a, b) => rank(a) - rank(b));
@@ -60,8 +61,7 @@ export function assess(poll: EnsemblePoll): Judgement {
   const isStandalone = quorum === null && members.some(({ mode }) => mode === 'standalone');
   // A server that only its peers can reach is up, but has reported nothing.
   const writable = memberIdsOf(up.filter(({ service }) => service?.countsForQuorum !== false));
-  const running = memberIdsOf(reachability.all('up', 'behind'));
-  const unready = voterIds.filter((id) => running.has(id) && !writable.has(id));
+  const unready = voterIds.filter((id) => !writable.has(id) && isVoting(id, reports));
   const tolerance = quorum && failureTolerance(quorum, writable, broken, unready);
   const isKnown =
     tolerance !== null && (tolerance >= 0 || outage !== null || unchecked.length === 0);

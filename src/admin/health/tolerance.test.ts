@@ -9,9 +9,10 @@ function tolerated(size: number, second: string, broken: number[][]) {
   const members = ids.map((id) => {
     const state = id === 2 ? second : 'working';
     const address = { id, address: `zk${id}:2181` };
-    if (state === 'down') return { ...address, error: 'refused' };
+    if (state === 'down' || state === 'firewalled') return { ...address, error: 'refused' };
     const isBehind = state === 'catching up';
     const isLinked = (peer: number) =>
+      (peer !== 2 || second !== 'down') &&
       !broken.some((link) => link.includes(id) && link.includes(peer));
     return {
       ...address,
@@ -31,6 +32,7 @@ function tolerated(size: number, second: string, broken: number[][]) {
 it.each([
   [5, 'working', [[3, 4]], 2],
   [5, 'down', [[3, 4]], 1],
+  [5, 'firewalled', [[3, 4]], 0],
   [5, 'catching up', [], 1],
   [5, 'catching up', [[3, 4]], 0],
   [5, 'stalled', [[3, 4]], 0],
