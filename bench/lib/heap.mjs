@@ -1,6 +1,6 @@
 // Finds the smallest heap with which ZooKeeper holds a tree at nearly full speed. The criterion is
-// the collector's share of the CPU time. The rate falls by about that share, but on a shared machine
-// it varies too much to show a loss of a tenth.
+// how much the collector's share of the CPU time exceeds that with the usual heap, which depends on
+// the machine. The rate falls by about as much, but varies too much to show a loss of a tenth.
 import { join } from 'node:path';
 import { projectRoot } from '../../test/lib/builds.mjs';
 import { collectorSeconds, compilerSeconds } from './jvm-threads.mjs';
@@ -8,7 +8,7 @@ import { cpuSeconds } from './processes.mjs';
 import { HEAP_GIB, OwnServer } from './servers.mjs';
 import { formatNumber, formatValue } from './stats.mjs';
 
-export const COLLECTOR_SHARE_MAX = 0.1;
+export const EXTRA_SHARE_MAX = 0.1;
 export const HEAP_STEP_MIB = 64;
 
 /** Less than a znode of 100 bytes occupies in ZooKeeper's heap, which is about 425 bytes. */
@@ -38,8 +38,8 @@ async function measureCollector(bench, server) {
   return { rate, share: (after.gc - before.gc) / (after.all - before.all) };
 }
 
-/** Tries one server, because every member of an ensemble holds the same tree. */
-async function isEnough(bench, version, mib) {
+/** Tries one server, because every member holds the same tree. NaN if that server fails. */
+async function collectorShare(bench, version, mib) {
   const directory = join(bench.workDir, 'heap');
   const server = new OwnServer('zookeeper', projectRoot, directory, {
     version,
@@ -52,10 +52,10 @@ async function isEnough(bench, version, mib) {
     const { rate, share } = await measureCollector(bench, server);
     const figures = `${formatValue(rate, '/s')}, collector ${formatNumber(100 * share)} %`;
     bench.progress(`heap of ${mib} MiB: ${figures}`);
-    return share <= COLLECTOR_SHARE_MAX;
+    return share;
   } catch (error) {
     bench.progress(`heap of ${mib} MiB: ${error.message}`);
-    return false;
+    return Number.NaN;
   } finally {
     clearTimeout(timer);
     await server.stop('SIGKILL');
@@ -77,6 +77,8 @@ export async function smallestHeapMib(keys, isEnoughMib) {
   return enough * HEAP_STEP_MIB;
 }
 
-export function findHeapMib(bench, version) {
-  return smallestHeapMib(bench.options.keys, (mib) => isEnough(bench, version, mib));
+export async function findHeapMib(bench, version) {
+  const shareMax = (await collectorShare(bench, version, HEAP_GIB * 1024)) + EXTRA_SHARE_MAX;
+  const isEnough = async (mib) => (await collectorShare(bench, version, mib)) <= shareMax;
+  return smallestHeapMib(bench.options.keys, isEnough);
 }

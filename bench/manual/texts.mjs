@@ -1,6 +1,6 @@
 // The sentences that describe the tables. They are written with the tables, so that a page never
 // describes a method other than that of its figures.
-import { COLLECTOR_SHARE_MAX, HEAP_STEP_MIB } from '../lib/heap.mjs';
+import { EXTRA_SHARE_MAX, HEAP_STEP_MIB } from '../lib/heap.mjs';
 import { describeHardware } from '../lib/machine.mjs';
 import { HEAP_GIB } from '../lib/servers.mjs';
 import { SHA_MASK } from '../lib/variants.mjs';
@@ -51,6 +51,6 @@ export const TEXTS = {
       '**Watchers on three servers** are spread evenly. All of them read one znode, and a client of a follower then writes it. A sample is the median time until the last watcher has its event, over 0.8 s of such changes. It includes the time that the load generator needs to read the events.',
       `**Failover.** One client of a follower writes continuously. The pause is the longest gap between acknowledgements after the leader gets SIGKILL (${FAILOVERS.killed} samples) or SIGSTOP (${FAILOVERS.hung} samples). The client times out after 2 s and reconnects without backoff; real libraries add their own delay. The warm-up is only ${FAILOVER_WARM_UP_SECONDS} s for Quoll and three times that for ZooKeeper, because every sample restarts a server.`,
       `**Light loads** (\`everyday.mjs\`) are measured after both ensembles have run side by side for ${AGE_MINUTES} minutes, because a new server still compiles its periodic work. In that time, they get 3,000 requests a second for 30 s, then each load for 90 s with at most 3,000 sessions, and then no clients. The systems then take turns: each load runs for 10 s and for one sample of 30 s, while the other system has no clients. Sessions ping after 10 s of silence. Requests come from random sessions at random times, and a tenth of them are writes.`,
-      `**Memory** is the resident size of the largest of three servers, in one sample. It is read after the creation of the znodes, and again after 66 × 1 clients have read and written them in equal parts for 20 s. Each reading waits until the size has been steady for 2 s. ZooKeeper runs with \`-Xmx${heapMib(results)}m\` and the JVM's default collector. The benchmark finds that heap by trying a single server under the same load: it is the smallest multiple of ${HEAP_STEP_MIB} MiB with which garbage collection takes at most ${percent(COLLECTOR_SHARE_MAX)} of the server's CPU time.`,
+      `**Memory** is the resident size of the largest of three servers, in one sample. It is read after the creation of the znodes, and again after 66 × 1 clients have read and written them in equal parts for 20 s. Each reading waits until the size has been steady for 2 s. ZooKeeper runs with \`-Xmx${heapMib(results)}m\` and the JVM's default collector. The benchmark finds that heap by trying a single server under the same load: it is the smallest multiple of ${HEAP_STEP_MIB} MiB with which the garbage collector's share of the server's CPU time is at most ${100 * EXTRA_SHARE_MAX} percentage points higher than with ${HEAP_GIB} GiB.`,
     ]),
 };
