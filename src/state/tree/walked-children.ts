@@ -85,7 +85,7 @@ export class WalkedChildren {
     rows.set(this.rows.subarray(this.rows.length - this.count), index);
   }
 
-  /** Grows in few steps, because the discarded arrays of a wide list can start a full collection. */
+  /** Grows in few steps, because a wide list's discarded arrays can start a full collection. */
   private grow(size: number): void {
     const count = this.count + 1;
     const factor = Math.min(Math.floor(this.expectedCount / count) + 2, GROWTH_MAX);
