@@ -21,8 +21,8 @@ import { populate, resume, sessionTimeoutMs, syncedTree } from '../release/tree.
 
 const SETTINGS = { maxSessionTimeout: sessionTimeoutMs, forceSync: 'no', preAllocSize: 256 };
 const CASES = [
-  { from: '3.4.14', back: '3.8', isExtended: false },
-  { from: '3.5.10', back: '3.10.0' },
+  { from: '3.4.14', back: '3.8', isExtended: false, logsClosedPaths: false },
+  { from: '3.5.10', back: '3.10.0', logsClosedPaths: false },
   { from: '3.8', back: '3.10.0', codec: 'gz' },
   { from: '3.10.0', back: '3.8', codec: 'snappy' },
 ];
@@ -58,11 +58,24 @@ async function churn(port, root) {
   await connection.closeSession();
 }
 
+/**
+ * Before 3.6, a closeSession record does not name the ephemerals that it deletes (ZOOKEEPER-3145).
+ * A fuzzy snapshot can then lack one and still have its parent's older pzxid, which no replay of
+ * that record corrects. A later child gives the parent a pzxid that the log determines.
+ */
+async function addLastChild(port, root) {
+  const connection = await Connection.open(port);
+  assert.equal((await connection.create(`${root}/last`)).err, 0);
+  await connection.closeSession();
+}
+
 /** ZooKeeper skips a snapshot while it writes the last one, so no fixed count of writes will do. */
-async function churnUntilSnapshots(port, source) {
+async function churnUntilSnapshots(port, source, logsClosedPaths = true) {
   let round = 0;
   await eventually('ZooKeeper takes two snapshots under load', async () => {
-    await churn(port, `/churn-${round++}`);
+    const root = `/churn-${round++}`;
+    await churn(port, root);
+    if (!logsClosedPaths) await addLastChild(port, root);
     const names = readdirSync(join(source, 'data/version-2'));
     return names.filter((name) => /^snapshot\.[0-9a-f]{2,}/.test(name)).length > 1;
   });
@@ -133,7 +146,7 @@ async function importOlderSnapshots(source, verdict) {
   }
 }
 
-async function standalone(t, { from, back, codec, isExtended = true }) {
+async function standalone(t, { from, back, codec, isExtended = true, logsClosedPaths }) {
   const root = join(projectRoot, '.tmp/migration', from);
   rmSync(root, { recursive: true, force: true });
   const [source, middle, replayed, target] = ['source', 'quoll', 'replayed', 'target'].map((name) =>
@@ -147,7 +160,7 @@ async function standalone(t, { from, back, codec, isExtended = true }) {
   };
   const zookeeper = await start(t, `zookeeper-${from}`, source, settings);
   const session = await fill(zookeeper.port, '/early', isExtended);
-  await churnUntilSnapshots(zookeeper.port, source);
+  await churnUntilSnapshots(zookeeper.port, source, logsClosedPaths);
   const before = await treeOf(zookeeper.port);
   await zookeeper.stop(0);
 
