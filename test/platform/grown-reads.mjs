@@ -11,8 +11,11 @@ import { Connection, Fields, OpCode } from '../lib/wire.mjs';
 
 /** The container in which V8 picks this heap. It is emulated, and compared with the peak RSS. */
 const CONTAINER_MIB = 512;
-/** With `syncLimit`, it lets the cut-off follower keep its clients for a minute on a busy machine. */
-const SESSION_TIMEOUT_MS = 240_000;
+/**
+ * A cut-off follower takes requests only until its sessions' leases end, within half a tick.
+ * `srvr` reports them only until the election timeout. A busy machine must reach neither limit.
+ */
+const TIMEOUTS = { tickTime: 120_000, 'quoll.electionTimeoutMs': 60_000 };
 const DISCONNECTED = 'output buffer limit exceeded by replies to reads that a write follows';
 const REJECTED = 'read rejected: the reply exceeds its size limit';
 /** A value up to 32 KiB is copied into each reply, and a larger one is shared. */
@@ -64,7 +67,7 @@ const cases = {
 };
 
 async function open(port, isKeeper) {
-  const zk = await Connection.open(port, null, 0, SESSION_TIMEOUT_MS);
+  const zk = await Connection.open(port);
   if (isKeeper) await zk.getData('/keeper/feature_flags');
   await zk.sync();
   return zk;
@@ -99,7 +102,7 @@ async function check(t, name) {
   const ensemble = await Ensemble.create(name, {
     size: 3,
     proxied: true,
-    settings: { maxClientCnxns: 0, syncLimit: 30, maxSessionTimeout: SESSION_TIMEOUT_MS },
+    settings: { maxClientCnxns: 0, ...TIMEOUTS },
     wrapperOf: () => emulatedLimit(CONTAINER_MIB).wrapper,
   });
   try {
