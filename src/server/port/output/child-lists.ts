@@ -15,11 +15,18 @@ const CACHED_CHILDREN_MIN = 32;
 /** Up to this many, evicting another list costs much more than encoding the names. */
 const SHORT_LIST_CHILDREN_MAX = 256;
 
-/** Estimates a list from one child, because siblings usually have names of similar length. */
+/**
+ * The tree sums the names of all descendants, which gives the size of a list of leaves. Any other
+ * list is estimated from one child, because siblings usually have names of similar length.
+ */
 export function expectedNamesBytes(tree: Tree, parent: Row, nameBytesMin: number): number {
   const count = tree.childCount(parent);
   if (count === 0) return 0;
-  return count * Math.max(LENGTH_BYTES + tree.nameLength(tree.firstChild(parent)), nameBytesMin);
+  const bytes =
+    tree.descendantCount(parent) === count
+      ? tree.descendantNameBytes(parent)
+      : count * tree.nameLength(tree.firstChild(parent));
+  return Math.max(count * LENGTH_BYTES + bytes, count * nameBytesMin);
 }
 
 /**

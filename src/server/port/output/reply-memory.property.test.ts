@@ -94,6 +94,18 @@ const bursts = SIZES.map((bytes) => [
   },
 ]);
 
+/** The newest child has a short name, so its length says little about the size of the list. */
+const unevenNames = [
+  {
+    kind: 'list',
+    bytes: 0.95 * LIMIT,
+    grows: false,
+    changes: true,
+    arrivesTogether: false,
+    clients: times(8, () => ({ reading: 'slowly', requests: ['read'] })),
+  },
+];
+
 it('replies of any size stay within their memory, and clients that read get them all', () => {
   const property = fc.property(scenario, (given) => {
     const { bytes, grows, changes, arrivesTogether, clients } = given;
@@ -158,5 +170,5 @@ it('replies of any size stay within their memory, and clients that read get them
     server.clock.settle();
     expect([memory.bytes, memory.promisedBytes, memory.isScarce]).toEqual([0, 0, false]);
   });
-  fc.assert(property, { numRuns: 70, examples: bursts });
+  fc.assert(property, { numRuns: 70, examples: [...bursts, unevenNames] });
 });
