@@ -81,8 +81,9 @@ export function protocolTree(
       tree.run('set the ACL of', Op.setACL, { path, acl: aclRecords(acl), version }),
     commit: (changes) => tree.commit(changes),
     async ownAddress() {
-      const { clientInfo } = await session.call<RecordOf<'WhoAmIResponse'>>(Op.whoAmI, null);
-      return clientInfo?.find(({ authScheme }) => authScheme === 'ip')?.user ?? undefined;
+      const request = session.call<RecordOf<'WhoAmIResponse'>>(Op.whoAmI, null);
+      const reply = await unless(named('read', "this client's address", request), 'unimplemented');
+      return reply?.clientInfo?.find(({ authScheme }) => authScheme === 'ip')?.user ?? undefined;
     },
     unrooted: () => protocolTree(session, requestBytesMax, hasRemoveRecursive),
     announcement: () => announcementOf(protocolTree(session, requestBytesMax)),

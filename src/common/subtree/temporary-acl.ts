@@ -7,7 +7,7 @@ import { parentPath } from '../base/path.ts';
 import type { AclEntry } from '../protocol/acl.ts';
 import { Perm } from '../protocol/constants.ts';
 import { type AclList, isSameAcl } from './acl.ts';
-import { hasCode, unless } from './errors.ts';
+import { hasCode, SubtreeError, unless } from './errors.ts';
 import { eachPaced, mapPaced } from './pace.ts';
 import type { PlannedChange, TreeClient } from './tree.ts';
 
@@ -86,9 +86,13 @@ export class TemporaryAcls {
       );
       return entry;
     } catch (error) {
-      const address = hasCode(error, 'invalidACL') ? await this.tree.ownAddress() : undefined;
-      if (address === undefined) throw error;
-      return { ...entry, scheme: 'ip', id: address };
+      if (!hasCode(error, 'invalidACL')) throw error;
     }
+    const address = await this.tree.ownAddress();
+    if (address !== undefined) return { ...entry, scheme: 'ip', id: address };
+    throw new SubtreeError(
+      'invalidACL',
+      `cannot create ${path}: the ACL of a new parent may deny the creation of its children, and a temporary entry needs an authenticated client or ZooKeeper 3.7. Authenticate, or copy without the ACLs`,
+    );
   }
 }

@@ -109,7 +109,7 @@ export interface TreeClient {
    * znodes. Absent if the ensemble cannot.
    */
   deleteAtomically?(path: string, znodesMax: number): Promise<void>;
-  /** The address of this client, as the `ip` scheme sees it. */
+  /** The address of this client, as the `ip` scheme sees it. ZooKeeper reports it since 3.7. */
   ownAddress(): Promise<string | undefined>;
   /** The same session without its chroot. */
   unrooted(): TreeClient;
