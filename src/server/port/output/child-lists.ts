@@ -16,16 +16,16 @@ const CACHED_CHILDREN_MIN = 32;
 const SHORT_LIST_CHILDREN_MAX = 256;
 
 /**
- * The tree sums the names of all descendants, which gives the size of a list of leaves. Any other
- * list is estimated from one child, because siblings usually have names of similar length.
+ * Exact if the children are leaves, because the tree sums the names of all descendants. Otherwise
+ * each name counts as the mean of those, or as the newest child's if that is longer.
  */
 export function expectedNamesBytes(tree: Tree, parent: Row, nameBytesMin: number): number {
   const count = tree.childCount(parent);
   if (count === 0) return 0;
-  const bytes =
-    tree.descendantCount(parent) === count
-      ? tree.descendantNameBytes(parent)
-      : count * tree.nameLength(tree.firstChild(parent));
+  const allBytes = tree.descendantNameBytes(parent);
+  const meanBytes = Math.ceil(allBytes / tree.descendantCount(parent));
+  const nameBytes = Math.max(meanBytes, tree.nameLength(tree.firstChild(parent)));
+  const bytes = Math.min(count * nameBytes, allBytes);
   return Math.max(count * LENGTH_BYTES + bytes, count * nameBytesMin);
 }
 

@@ -110,7 +110,10 @@ it('replies of any size stay within their memory, and clients that read get them
   const property = fc.property(scenario, (given) => {
     const { bytes, grows, changes, arrivesTogether, clients } = given;
     const { grow, read } = KINDS[given.kind];
-    const server = serverAfter(create('/n'), ...(grows ? [] : grow(bytes)));
+    const server = serverAfter(
+      ...['/n', '/n/a', '/n/a/b'].map((path) => create(path)),
+      ...(grows ? [] : grow(bytes)),
+    );
     const memory = limitReplies(server, LIMIT);
     // These clients send no pings, and no expiry may free the memory of a stalled one.
     Object.assign(server.context.limits, { maxSessionTimeoutMs: 600_000 });
