@@ -54,7 +54,7 @@ export class DiskSpaceReserve {
       if ((await this.disk.idOf(`${directory}/${NAME}`)) === null)
         freeBytes.push((await this.disk.space(directory)).freeBytes);
     }
-    // A failed attempt would stop writes for which the log has space. The files may share a volume.
+    // An attempt that fails fills the volume meanwhile. The files may share a volume.
     return freeBytes.length > 0 && Math.min(...freeBytes) > freeBytes.length * this.bytes;
   }
 

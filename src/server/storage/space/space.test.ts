@@ -1,4 +1,4 @@
-import { describe, expect, test } from 'vitest';
+import { describe, expect, test, vi } from 'vitest';
 import { DiskError, type DiskFile } from '../../../common/io/disk.ts';
 import { SimDisk } from '../../../common/io/memory/disk.ts';
 import {
@@ -180,6 +180,23 @@ describe('a full disk', () => {
     await storage.neededFiles.inspect();
     await settle();
     expect([disk.paths().includes(RESERVE), storage.log.hasDiskSpace]).toEqual([true, true]);
+  });
+
+  test('keeps using the preallocated log if a quota rejects a missing reserve', async () => {
+    const { disk, opened } = await fullDisk();
+    await opened.storage.close();
+    await disk.remove(RESERVE);
+    const space = await disk.space('/data');
+    disk.space = async () => ({ ...space, freeBytes: 2 ** 40 });
+    disk.capacityBytes = disk.usedBytes() + 1_000;
+    const { storage } = await recover(disk);
+    const open = vi.spyOn(disk, 'open');
+    for (let round = 0; round < 3; round++) {
+      await storage.neededFiles.inspect();
+      await settle();
+    }
+    expect([disk.paths().includes(RESERVE), storage.log.hasDiskSpace]).toEqual([false, true]);
+    expect(open.mock.calls.filter(([path]) => path.startsWith(RESERVE))).toHaveLength(1);
   });
 
   test('leaves the space of the reserve to the work that is using it', async () => {
