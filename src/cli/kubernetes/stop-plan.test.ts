@@ -98,3 +98,13 @@ it('removes a minority that still votes, after the others have restarted', () =>
   };
   expect(stopRound(new StopPlan(2), observation)).toBe(2);
 });
+
+it('keeps a removed majority, although the other removed pods do not count on this one', () => {
+  const observation = {
+    verdict: verdictOf('quorum-remains', [1, 2, 4, 5]),
+    workload: workloadOf(2, 'up', 'up', 5, 5, 5),
+    isServing: true,
+    notCountedBy: [4, 5],
+  };
+  expect(stopRound(new StopPlan(2), observation)).toBeNull();
+});

@@ -85,9 +85,7 @@ export class StopPlan {
       const rounds = ROUNDS_SAFE + 3 * this.ordinal;
       return allows(verdict) ? stopAfter(rounds, verdict.message) : hold(verdict.message);
     }
-    // A pod that does not count on this one may be waiting for it to restart.
-    const ready = verdict.ready.filter((id) => !notCountedBy.includes(id));
-    const blocker = this.blocker(workload, own, { ...verdict, ready });
+    const blocker = this.blocker(workload, own, verdict, notCountedBy);
     if (blocker !== null) return hold(blocker);
     return allows(verdict) ? stopAfter(ROUNDS_SAFE, verdict.message) : hold(verdict.message);
   }
@@ -97,7 +95,12 @@ export class StopPlan {
   }
 
   /** Pods that return go first. A removed pod's vote is needed until they have the new lines. */
-  private blocker(workload: Workload, own: PodState, verdict: StopVerdict): string | null {
+  private blocker(
+    workload: Workload,
+    own: PodState,
+    verdict: StopVerdict,
+    notCountedBy: readonly number[],
+  ): string | null {
     if (verdict.code === 'not-a-voter') return null;
     const { pods, replicas } = workload;
     const isRemoved = ({ ordinal }: PodState): boolean => replicas !== null && ordinal >= replicas;
@@ -115,8 +118,10 @@ export class StopPlan {
       (a.deletedAt ?? 0) - (b.deletedAt ?? 0) ||
       a.ordinal - b.ordinal;
     // The verdict does not count on a voter that has already stopped, or whose node is down.
+    // A pod that does not count on this one may be waiting for it to restart.
+    const ready = verdict.ready.filter((id) => !notCountedBy.includes(id));
     const earlier = pods.find(
-      (pod) => pod.deletedAt !== null && order(pod, own) < 0 && verdict.ready.includes(idOf(pod)),
+      (pod) => pod.deletedAt !== null && order(pod, own) < 0 && ready.includes(idOf(pod)),
     );
     return earlier === undefined ? null : `server ${idOf(earlier)} stops first`;
   }
