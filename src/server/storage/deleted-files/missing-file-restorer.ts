@@ -118,7 +118,7 @@ export class MissingFileRestorer {
     this.isDetached = false;
     const missing = [...superblocks, ...small, ...directory, ...snapshot, ...closed, ...open];
     // A restart does not need the reserve, so it is not reported, and comes after the other files.
-    if (missing.length === 0 && (await this.parts.reserve.isOwed())) this.log.restoreReserve();
+    if (missing.length === 0) await this.restoreReserve();
     return {
       paths: missing,
       isDetached: false,
@@ -183,15 +183,25 @@ export class MissingFileRestorer {
       // It was empty, and cleaners remove empty directories too.
       if (!takesSnapshots) await disk.makeDirectory(paths.snapshots);
     };
-    const restored = restore();
-    this.restoring = restored.catch(() => {});
-    return restored;
+    return this.track(restore());
   }
 
   close(): Promise<void> {
     this.isClosed = true;
     this.watch(null);
     return this.restoring;
+  }
+
+  private async restoreReserve(): Promise<void> {
+    const { reserve } = this.parts;
+    if (!(await reserve.isOwed()) || this.log.willCreateReserve || this.isClosed) return;
+    await this.track(reserve.restore());
+  }
+
+  /** Makes `close` wait for the work. */
+  private track(work: Promise<void>): Promise<void> {
+    this.restoring = work.catch(() => {});
+    return work;
   }
 
   private detached(paths: readonly string[]): MissingFiles {

@@ -152,9 +152,8 @@ export class LogWriter {
     return this.preallocator.hasDiskSpace;
   }
 
-  /** Starts creating the missing reserve. If there is no space for it, the disk is full. */
-  restoreReserve(): void {
-    this.preallocator.restoreReserve();
+  get willCreateReserve(): boolean {
+    return this.preallocator.willCreateReserve;
   }
 
   /** True while even the reserve is not enough, so an append may wait indefinitely. */

@@ -110,8 +110,6 @@ export class SegmentPreallocator {
   private stopResting: (() => void) | null = null;
   /** The log is new, and has no reserve yet. */
   private owesReserve: boolean;
-  /** A deleted reserve did not fit, although the file system reported space, as under a quota. */
-  private hasFailedToRestore = false;
   private closed = false;
   private draining = false;
   hasDiskSpace = true;
@@ -155,31 +153,16 @@ export class SegmentPreallocator {
     this.prepare();
   }
 
-  /**
-   * Tries once to write a deleted reserve again. A failure stops no write, because the log still
-   * has its segments. The next segment, or `retry` on a full disk, creates the reserve then.
-   */
-  restoreReserve(): void {
-    if (!this.hasDiskSpace || this.isBusy || this.owesReserve || this.hasFailedToRestore) return;
-    const { reserve } = this.options;
-    this.run(async () => {
-      try {
-        await reserve.spare(() => reserve.ensureExists());
-      } catch (error) {
-        if (!isDiskError(error, 'ENOSPC')) throw error;
-        this.hasFailedToRestore = true;
-      }
-    });
-  }
-
-  private get isBusy(): boolean {
-    return this.work !== null || this.closed || this.draining;
+  /** A new log creates the reserve after its rest, and a full disk as soon as there is space. */
+  get willCreateReserve(): boolean {
+    return this.owesReserve || !this.hasDiskSpace;
   }
 
   /** Starts creating a segment, unless enough are ready or one is being created. */
   prepare(): void {
+    const isBusy = this.work !== null || this.closed || this.draining;
     const isOwing = this.owesReserve && this.stopResting === null;
-    if (this.isBusy || (this.ready.length >= READY_COUNT && !isOwing)) return;
+    if (isBusy || (this.ready.length >= READY_COUNT && !isOwing)) return;
     this.run(() => this.options.reserve.spare(() => this.makeNext()));
   }
 
@@ -259,7 +242,7 @@ export class SegmentPreallocator {
     const { reserve, bytesAppended } = this.options;
     if (this.stopResting === null || bytesAppended() >= reserve.bytes * REST_SHARE_OF_RESERVE) {
       await reserve.ensureExists();
-      this.owesReserve = this.hasFailedToRestore = false;
+      this.owesReserve = false;
     }
     if (this.ready.length >= READY_COUNT) return;
     const { freeBytes } = await this.options.disk.space(this.options.directory);

@@ -1,5 +1,5 @@
 import { Prng } from '../../../common/base/prng.ts';
-import { type Disk, type DiskFile, isDiskError } from '../../../common/io/disk.ts';
+import { type Disk, DiskError, type DiskFile, isDiskError } from '../../../common/io/disk.ts';
 import { createAtomically, listIfThere, writeAll } from '../files.ts';
 import type { SpaceReclaimer } from './reclaimer.ts';
 
@@ -22,6 +22,8 @@ export class DiskSpaceReserve {
   private isReleased = false;
   /** Its space has been freed or written to since the last `isOwed`. */
   private isInUse = false;
+  /** `restore` has failed, and the file has not been created since. */
+  private hasFailedToRestore = false;
   /** The latest creation or deletion of the file. They run one at a time. */
   private change: Promise<void> = Promise.resolve();
 
@@ -48,7 +50,7 @@ export class DiskSpaceReserve {
   async isOwed(): Promise<boolean> {
     const { isInUse } = this;
     this.isInUse = false;
-    if (this.bytes === 0 || isInUse) return false;
+    if (this.bytes === 0 || isInUse || this.hasFailedToRestore) return false;
     const freeBytes: number[] = [];
     for (const directory of this.directories) {
       if ((await this.disk.idOf(`${directory}/${NAME}`)) === null)
@@ -58,6 +60,19 @@ export class DiskSpaceReserve {
     return freeBytes.length > 0 && Math.min(...freeBytes) > freeBytes.length * this.bytes;
   }
 
+  /**
+   * Tries once to create the missing file. That can fail although `isOwed`, because the reported
+   * free space ignores a quota. The log then keeps writing, and its next segment reports the error.
+   */
+  async restore(): Promise<void> {
+    try {
+      await this.spare(() => this.ensureExists());
+    } catch (error) {
+      if (!(error instanceof DiskError)) throw error;
+      this.hasFailedToRestore = true;
+    }
+  }
+
   /** Creates the reserve if it is missing. Throws ENOSPC if the disk is too full. */
   ensureExists(): Promise<void> {
     return this.inTurn(async () => {
@@ -65,7 +80,7 @@ export class DiskSpaceReserve {
       for (const directory of this.directories) {
         if (!(await this.existsIn(directory))) await this.create(directory);
       }
-      this.isReleased = false;
+      this.isReleased = this.hasFailedToRestore = false;
     });
   }
 

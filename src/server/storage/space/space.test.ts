@@ -199,6 +199,51 @@ describe('a full disk', () => {
     expect(open.mock.calls.filter(([path]) => path.startsWith(RESERVE))).toHaveLength(1);
   });
 
+  test('ends when a quota is raised that the reserve and an append met together', async () => {
+    let held = null;
+    const disk = new SimDisk((finish, operation, _, path) => {
+      if (held !== null && operation === 'write' && path.startsWith(RESERVE)) held.push(finish);
+      else queueMicrotask(finish);
+    });
+    const clock = new ManualClock();
+    const { storage } = await recover(disk, { clock, undo: { bytesMax: 0 } });
+    clock.tick();
+    await append(storage, [body(100)]);
+    await settle();
+    await disk.remove(RESERVE);
+    // As on a file system that copies on write, where the unfinished reserve takes the last space.
+    disk.fault = (operation) =>
+      operation === 'write' && disk.paths().includes(`${RESERVE}.tmp`) ? 'ENOSPC' : null;
+    held = [];
+    const inspected = storage.neededFiles.inspect();
+    await settle();
+    const appended = append(storage, [body(100)]);
+    await settle();
+    const writes = held;
+    held = null;
+    for (const finish of writes) finish();
+    await inspected;
+    await settle();
+    disk.fault = () => null;
+    clock.tick();
+    await appended;
+    await settle();
+    const { hasDiskSpace, isExhausted } = storage.log;
+    expect([disk.paths().includes(RESERVE), hasDiskSpace, isExhausted]).toEqual([
+      true,
+      true,
+      false,
+    ]);
+  });
+
+  test('does not write the reserve while a new log rests', async () => {
+    const disk = new SimDisk();
+    const { storage } = await recover(disk, { clock: new ManualClock() });
+    await storage.neededFiles.inspect();
+    await settle();
+    expect(disk.paths()).not.toContain(RESERVE);
+  });
+
   test('leaves the space of the reserve to the work that is using it', async () => {
     const disk = new SimDisk();
     await disk.makeDirectory('/s');
