@@ -11,6 +11,9 @@ const RESENT_READ_MS_MAX = 1_000;
 /** A Java client waits up to 1 s before each attempt, and 1 s more after it has tried all servers. */
 const RECONNECT_MS_MAX = 2_000;
 
+/** A full garbage collection of a small heap takes up to 50 ms of CPU time, here at 10 % of a core. */
+const COLLECTION_MS_MAX = 500;
+
 const isDisconnection = ({ record }) => ['disconnections', 'lostLeaderships'].includes(record);
 export const isZooKeeper = (build) => build.startsWith('zookeeper');
 
@@ -31,6 +34,11 @@ const outlastsSessionEverywhere = ({ step, sessionSeconds }) =>
 /** The server must make its clients move before a Java client's own read timeout would. */
 const isWriteGapUntilMoved = ({ record, ours, sessionSeconds }) =>
   record === 'writeGapMs' && median(ours) < (sessionSeconds * 1_000 * 2) / 3;
+
+const isOneCollection = ({ scenario, record, ours, theirs }) =>
+  scenario.startsWith('all-quota') &&
+  ['readMs', 'writeGapMs'].includes(record) &&
+  median(ours) <= Math.max(...theirs) + COLLECTION_MS_MAX;
 
 const isOnLaggingFollower = (difference) =>
   difference.scenario.startsWith('follower-lag') && difference.isFaulty;
@@ -56,8 +64,9 @@ export const ACCEPTED = {
     isOnLaggingFollower(difference) &&
     difference.scenario === 'follower-lag-16',
   'Garbage collection with very little CPU time': (difference) =>
-    (isDisconnection(difference) || ['readMs', 'writeGapMs'].includes(difference.record)) &&
-    ['all-cpu', 'all-cpu-tls'].includes(difference.scenario),
+    isOneCollection(difference) ||
+    ((isDisconnection(difference) || ['readMs', 'writeGapMs'].includes(difference.record)) &&
+      ['all-cpu', 'all-cpu-tls'].includes(difference.scenario)),
   'Reads on a saturated link': (difference) =>
     difference.record === 'readMs' &&
     difference.scenario.startsWith('all-bandwidth') &&

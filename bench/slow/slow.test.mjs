@@ -193,6 +193,8 @@ test.each([
   ['leader-loss', { writeGapMs: 17_000 }, false],
   ['all-bandwidth', { readMs: 500 }, true],
   ['all-bandwidth', { readMs: 1_500 }, false],
+  ['all-quota', { writeGapMs: 400 }, true],
+  ['all-quota', { writeGapMs: 600 }, false],
 ])('in %s, %j is accepted, but only against ZooKeeper: %s', (name, records, expected) => {
   const twice = (run) => [...run, ...run];
   const isAcceptedAgainst = (build) => {
