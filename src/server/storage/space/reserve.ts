@@ -1,5 +1,5 @@
 import { Prng } from '../../../common/base/prng.ts';
-import { type Disk, DiskError, type DiskFile, isDiskError } from '../../../common/io/disk.ts';
+import { type Disk, type DiskFile, isDiskError } from '../../../common/io/disk.ts';
 import { createAtomically, listIfThere, writeAll } from '../files.ts';
 import type { SpaceReclaimer } from './reclaimer.ts';
 
@@ -61,15 +61,15 @@ export class DiskSpaceReserve {
   }
 
   /**
-   * Tries once to create the missing file. That can fail although `isOwed`, because the reported
-   * free space ignores a quota. The log then keeps writing, and its next segment reports the error.
+   * Tries once to create the missing file. Space can be lacking although `isOwed`, because the
+   * reported free space ignores a quota. The log then keeps writing until it needs a segment.
    */
   async restore(): Promise<void> {
     try {
       await this.spare(() => this.ensureExists());
     } catch (error) {
-      if (!(error instanceof DiskError)) throw error;
       this.hasFailedToRestore = true;
+      if (!isDiskError(error, 'ENOSPC')) throw error;
     }
   }
 

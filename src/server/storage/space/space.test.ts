@@ -236,6 +236,16 @@ describe('a full disk', () => {
     ]);
   });
 
+  test('reports once that a missing reserve has met an I/O error', async () => {
+    const { disk, opened } = await fullDisk();
+    disk.capacityBytes = Number.POSITIVE_INFINITY;
+    await disk.remove(RESERVE);
+    disk.fault = (operation) => (operation === 'write' ? 'EIO' : null);
+    const { neededFiles } = opened.storage;
+    await expect(neededFiles.inspect()).rejects.toMatchObject({ code: 'EIO' });
+    expect((await neededFiles.inspect()).paths).toEqual([]);
+  });
+
   test('does not write the reserve while a new log rests', async () => {
     const disk = new SimDisk();
     const { storage } = await recover(disk, { clock: new ManualClock() });
