@@ -1,4 +1,5 @@
 import type { Checksums } from '../common/io/checksums.ts';
+import { type Ballot, compareBallots } from '../core/paxos/ballot.ts';
 import { FeatureLevelError } from '../core/state/ensemble.ts';
 import type { ReplicaHooks } from '../server/replica/hooks.ts';
 import { SplitBrainChecker } from './checkers/split-brain-checker.ts';
@@ -87,7 +88,7 @@ export class SimCluster {
   readonly withLeader: Set<number> = new Set();
   /** Returns true if an injected fault explains the failure. */
   mayEnd: (failure: Failure) => boolean = () => false;
-  /** The last one that was elected. */
+  /** The last one that was elected, unless a running leader had outbid it by then. */
   leader: SimServer | null = null;
   private readonly awaiting = new Set<() => void>();
   private formed = false;
@@ -298,7 +299,10 @@ export class SimCluster {
 
   /** The server has a quorum's promises. Its peers may not know that yet. */
   private leads(id: number): void {
-    this.leader = this.servers.find((server) => server.id === id) ?? null;
+    const elected = this.servers.find((server) => server.id === id) ?? null;
+    // A delayed promise can complete an election after a later one.
+    const [late, current] = [elected, this.leader].map(leadingBallotOf);
+    if (!late || !current || compareBallots(late, current) >= 0) this.leader = elected;
     const tasks = [...this.awaiting];
     this.awaiting.clear();
     for (const task of tasks) task();
@@ -333,4 +337,9 @@ export class SimCluster {
       },
     };
   }
+}
+
+function leadingBallotOf(server: SimServer | null): Ballot | null {
+  const paxos = server?.process ? server.status?.ensemble?.paxos : undefined;
+  return paxos?.role === 'leader' ? paxos.ballot : null;
 }
