@@ -21,6 +21,7 @@ interface PrecedenceOptions {
   readonly state: State;
   readonly clock: Clock;
   readonly storage: { isLogAtLimit(snapshotBytes: number): boolean };
+  readonly unwrittenBytes: () => number;
 }
 
 /** Decides between a snapshot and a transfer of the log, when there is room for only one. */
@@ -42,11 +43,13 @@ export class SnapshotPrecedence {
 
   /** Call it often while the server lags. Returns false if the transfer has to wait. */
   makeRoom(isNeededForWrites: boolean): boolean {
-    const { state, clock } = this.options;
+    const { state, clock, unwrittenBytes } = this.options;
     this.isNeededForWrites = isNeededForWrites;
     if (this.snapshotter.isWriting && this.isLogAtLimit) return false;
+    // Fetched entries enlarge the tree once they are written, which a pause does not prevent.
+    if (this.abandonedAtMs !== null && !isNeededForWrites)
+      return state.headroomBytes >= (this.snapshotter.isWriting ? unwrittenBytes() : 0);
     if (state.headroomBytes >= 0) return true;
-    if (this.abandonedAtMs !== null && !isNeededForWrites) return false;
     state.abandonSnapshot();
     this.abandonedAtMs = clock.monotonicMs();
     return true;

@@ -10,6 +10,7 @@ export const SNAPSHOTTER_DEFAULTS: Pick<
   onMissing: () => {},
   position: () => null,
   hasDirectory: () => true,
+  unwrittenBytes: () => 0,
   whenStored: () => null,
   beforeWrite: () => Promise.resolve(),
 };

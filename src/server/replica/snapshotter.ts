@@ -60,6 +60,8 @@ export interface SnapshotterOptions extends SnapshotIntervalOptions {
   readonly hasDirectory: () => boolean;
   /** See `StalledDiskRunAhead.whenStored`. */
   readonly whenStored: (slot: number) => Promise<void> | null;
+  /** The size of the entries that wait for the disk. */
+  readonly unwrittenBytes: () => number;
   /** Saves what must outlast the log, which is trimmed after the snapshot. */
   readonly beforeWrite: () => Promise<void>;
 }

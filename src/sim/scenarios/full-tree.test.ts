@@ -86,6 +86,8 @@ async function lagging({ size = 3, count = 1, burst = 1 } = {}) {
     i === 0 ? ['quoll.undoBytes=0'] : KEEPS_ALL,
   );
   const scene = await filled({ size, ownLines });
+  // A transfer that resumes would otherwise get 4 MiB in one read, before it can pause.
+  scene.network.readBytesMax = 65_536;
   const followers: SimServer[] = scene.followers;
   const behind = followers.slice(0, count);
   const [away] = scene.followers;
@@ -129,9 +131,7 @@ describe('a follower with a nearly full tree that keeps lagging', () => {
     const { scene, away } = await lagging({ burst });
     const slot = scene.cluster.decided.reachedBy(away.id);
     expect(await scene.backUp(away, 70)).toBeGreaterThanOrEqual(slot);
-    // Entries count as a backlog only from the replica's next turn. So a transfer that resumes
-    // takes all the frames of one read, which here are 3 MB and enlarge the tree by half of that.
-    expect(scene.peakMib).toBeLessThan(PEAK_MIB_MAX + 0.5);
+    expect(scene.peakMib).toBeLessThan(PEAK_MIB_MAX);
   });
 
   const kill = (server: SimServer) => server.kill();

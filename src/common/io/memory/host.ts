@@ -35,6 +35,7 @@ export interface HostNetwork {
   readonly giveUpUs: number;
   readonly retryUsMax: number;
   readonly fragmentation: number;
+  readonly readBytesMax: number;
   readonly duplication: number;
   find(nameOrAddress: string): SimHost | null;
   closeAllOf(process: SimProcess, host: SimHost): void;

@@ -34,6 +34,8 @@ export class NetworkWorld implements HostNetwork {
   retryUsMax = 1_000_000;
   /** Share of writes that come in two pieces, one after the other. */
   fragmentation = 0.05;
+  /** The most bytes that one read returns. */
+  readBytesMax: number = Number.POSITIVE_INFINITY;
   /** Share of packets that come twice. */
   duplication = 0.01;
   hasHalfClose = false;

@@ -97,7 +97,7 @@ export class TcpEndpoint implements Stream, TcpSocket {
     this.process.schedule(0, this.deliver);
   }
 
-  /** One read: all that has come, up to its end. */
+  /** One read: all that has come, up to its end or the network's limit. */
   private deliverNext(): void {
     this.isDelivering = false;
     if (this.isClosed || this.isPaused) return;
@@ -109,7 +109,12 @@ export class TcpEndpoint implements Stream, TcpSocket {
       else this.end();
       return;
     }
-    const bytes = this.readAll();
+    let bytes = this.readAll();
+    const { readBytesMax } = this.host.network;
+    if (bytes.length > readBytesMax) {
+      this.inbound.unshift(bytes.subarray(readBytesMax));
+      bytes = bytes.subarray(0, readBytesMax);
+    }
     this.out.reverse.acknowledge(bytes.length);
     this.handler?.onData(bytes);
     // The bytes are valid only during the call. Overwriting them exposes a handler that keeps them.

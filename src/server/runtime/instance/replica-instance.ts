@@ -100,6 +100,7 @@ export class ReplicaInstance {
       position: () => (this.replica.isApplying ? null : { slot: state.slot, hash: this.lastHash }),
       hasDirectory: () => this.files.takesSnapshots,
       whenStored: (slot) => this.replica.runAhead.whenStored(slot),
+      unwrittenBytes: () => this.replica.writes.pendingBytes,
       beforeWrite: () => this.changeFileBudget.discard().then(() => this.member?.beforeSnapshot()),
     });
     const peering = this.createPeering();
