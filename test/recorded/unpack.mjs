@@ -1,22 +1,25 @@
 // Data that releases have left in special situations. README.md says how each was recorded.
-import assert from 'node:assert/strict';
-import { spawn } from 'node:child_process';
-import { once } from 'node:events';
-import { createReadStream, mkdirSync } from 'node:fs';
+import { execFile } from 'node:child_process';
+import { createReadStream, createWriteStream, mkdirSync, mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
 import { pipeline } from 'node:stream/promises';
+import { promisify } from 'node:util';
 import { createBrotliDecompress } from 'node:zlib';
 
 /** Writes the files of a recording into `directory`. For root, they keep their recorded owners. */
 export async function unpackRecording(name, directory) {
   mkdirSync(directory, { recursive: true });
-  const stdio = ['pipe', 'inherit', 'inherit'];
-  const tar = spawn('tar', ['-x', '--numeric-owner', '-C', directory], { stdio });
-  const pack = createReadStream(new URL(`testdata/${name}.tar.br`, import.meta.url));
-  const [[code]] = await Promise.all([
-    once(tar, 'close'),
-    pipeline(pack, createBrotliDecompress(), tar.stdin),
-  ]);
-  assert.equal(code, 0, `tar cannot unpack ${name}`);
+  // Not a pipe: tar exits at the archive's end marker, which can be before its input has ended.
+  const scratch = mkdtempSync(join(tmpdir(), 'quoll-recording-'));
+  const archive = join(scratch, `${name}.tar`);
+  try {
+    const pack = createReadStream(new URL(`testdata/${name}.tar.br`, import.meta.url));
+    await pipeline(pack, createBrotliDecompress(), createWriteStream(archive));
+    await promisify(execFile)('tar', ['-xf', archive, '--numeric-owner', '-C', directory]);
+  } finally {
+    rmSync(scratch, { recursive: true });
+  }
 }
 
 /**
