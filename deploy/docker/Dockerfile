@@ -12,7 +12,7 @@ RUN node tools/build.mjs && npm prune --omit=dev --ignore-scripts
 RUN sed -i '1s,env node$,env /opt/quoll/docker/node.sh,' dist/quoll.cjs
 
 FROM ${NODE_IMAGE} AS runtime
-LABEL org.opencontainers.image.title="Quoll" org.opencontainers.image.version="0.11.0"
+LABEL org.opencontainers.image.title="Quoll" org.opencontainers.image.version="0.12.0"
 # Kerberos needs GSSAPI. Health checks written for the images of ZooKeeper, Bitnami and Confluent
 # use nc, curl, openssl and the scripts that are linked below.
 # Group 0 may write because OpenShift runs images with an arbitrary uid in that group.
