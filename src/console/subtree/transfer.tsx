@@ -1,5 +1,5 @@
 import type { VNode } from 'preact';
-import { useState } from 'preact/hooks';
+import { useRef } from 'preact/hooks';
 import { nameOf } from '../../common/base/path.ts';
 import type { Transfer } from '../../server/admin/http/api-types.ts';
 import { download } from '../api.ts';
@@ -110,12 +110,25 @@ export function CopyOrMove({
   );
 }
 
+/** Reads before the upload, because `fetch` reports an unreadable file as a lost connection. */
+async function readChosenFile(input: HTMLInputElement): Promise<Blob> {
+  const file = input.files![0]!;
+  if (file.size > FILE_BYTES_MAX) throw new Error('The file exceeds 32 MiB. Use quoll load.');
+  try {
+    return new Blob([await file.arrayBuffer()]);
+  } catch {
+    // A browser ignores the choice of a file that is already chosen.
+    input.value = '';
+    throw new Error('The file has changed or cannot be read. Choose the file again.');
+  }
+}
+
 export function Load({ onClose }: Pick<Props, 'onClose'>): VNode {
-  const [file, setFile] = useState<File | null>(null);
+  const input = useRef<HTMLInputElement>(null);
   const job = useJob<Transfer>('import');
   const load = async (field: Fields, step: Step): Promise<Transfer> => {
-    if (file!.size > FILE_BYTES_MAX) throw new Error('The file exceeds 32 MiB. Use quoll load.');
-    return job.run({ path: field('to'), ...choicesOf(field), ...step }, file!);
+    const file = await readChosenFile(input.current!);
+    return job.run({ path: field('to'), ...choicesOf(field), ...step }, file);
   };
   return (
     <PreviewDialog
@@ -128,11 +141,7 @@ export function Load({ onClose }: Pick<Props, 'onClose'>): VNode {
     >
       <label>
         File from Dump or quoll dump
-        <input
-          type="file"
-          required
-          onInput={({ currentTarget }) => setFile(currentTarget.files?.[0] ?? null)}
-        />
+        <input ref={input} type="file" required />
       </label>
       <label>
         Path for the file's root
