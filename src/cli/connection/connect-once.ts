@@ -20,7 +20,7 @@ export class ConnectError extends Error {
   override readonly name = 'ConnectError';
 }
 
-interface ConnectOptions extends ClientOptions {
+export interface ConnectOptions extends ClientOptions {
   readonly retry?: boolean;
   /** Gets the TLS errors of later attempts to reconnect. */
   readonly terminal?: Terminal;

@@ -1,45 +1,70 @@
-import { expect, it } from 'vitest';
-import { pairOperands } from './two-ensembles.ts';
+import { Command } from 'commander';
+import { afterEach, expect, it, vi } from 'vitest';
+import { Logins } from './logins.ts';
+import { addConnectionOptions, addDestinationOptions } from './options.ts';
+import { serversOption } from './servers.ts';
 
-const server = 'home:1,home:2/chroot';
-const TO = { toAuth: 'to' };
+afterEach(() => vi.unstubAllEnvs());
+
+const HOME = { QUOLL_SERVER: 'home:1,home:2/chroot' };
+const VARIABLE = { QUOLL_AUTH: 'variable' };
+const BOTH = { ...HOME, ...VARIABLE };
+const [TYPED, TO, NONE] = ['--auth typed', '--to-auth to', undefined];
+
+function commandWith(line: string, env: Record<string, string>): Command {
+  for (const [name, value] of Object.entries(env)) vi.stubEnv(name, value);
+  const command = addConnectionOptions(new Command().addOption(serversOption()));
+  return addDestinationOptions(command).parse(line.split(' ').filter(Boolean), { from: 'user' });
+}
 
 it.each([
-  [[undefined, 'far:1'], {}, true, ['own', undefined]],
-  [['far:1', undefined], {}, true, [undefined, 'own']],
-  [['far:1', 'other:1'], {}, false, ['own', undefined]],
-  [[undefined, 'far:1'], TO, false, ['own', 'to']],
-  [['far:1', 'other:1'], TO, false, ['own', 'to']],
-  [['far:1', undefined], TO, true, ['own', 'to']],
-  [['far:1', undefined], TO, false, [undefined, 'to']],
-  [['home:2', undefined], {}, false, ['own', 'own']],
-  [['home:2', undefined], TO, false, ['own', 'to']],
-  [['far:1', 'far:1'], {}, false, ['own', 'own']],
-  [[null, 'far:1'], {}, false, ['own', 'own']],
-])('gives %j with %j (typed: %s) the logins %j', (servers, to, isTyped, expected) => {
-  const pair = pairOperands(servers, { server, auth: 'own', ...to }, {}, () => isTyped);
-  expect([pair.source.args.auth, pair.destination.args.auth]).toEqual(expected);
+  [[NONE, 'far:1'], TYPED, HOME, ['typed', NONE]],
+  [['far:1', NONE], TYPED, HOME, [NONE, 'typed']],
+  [['far:1', 'other:1'], TYPED, HOME, ['typed', NONE]],
+  [['far:1', 'far:1'], TYPED, HOME, ['typed', 'typed']],
+  [[null, 'far:1'], TYPED, BOTH, ['typed']],
+  [['far:1', NONE], `${TYPED} ${TO}`, BOTH, ['typed', 'to']],
+  [['far:1', 'home:1'], TYPED, BOTH, ['typed', 'variable']],
+  [['far:1', 'home:1'], '', BOTH, [NONE, 'variable']],
+  [['far:1', 'other:1'], '', BOTH, [NONE, NONE]],
+  [['far:1', 'other:1'], '--server other:1', BOTH, [NONE, 'variable']],
+  [['far:1', NONE], TO, BOTH, [NONE, 'to']],
+  [['home:2', NONE], '', BOTH, ['variable', 'variable']],
+  [['home:2', NONE], '', { ...BOTH, QUOLL_TO_AUTH: 'to' }, ['variable', 'to']],
+  [[null, 'far:1'], '', BOTH, [NONE]],
+  [['far:1'], '', BOTH, [NONE]],
+  [['far:1'], '', VARIABLE, ['variable']],
+  [[null, 'far:1'], '', VARIABLE, ['variable']],
+  [['far:1', 'other:1'], '', VARIABLE, ['variable', NONE]],
+  [['far:1', NONE], '', VARIABLE, [NONE, 'variable']],
+  [['far:1', NONE], TO, VARIABLE, [NONE, 'to']],
+])('gives %j with "%s" and %j the logins %j', (operands, line, env, expected) => {
+  const command = commandWith(line, env);
+  const logins = new Logins(command, operands);
+  const given = operands.flatMap((servers, at) =>
+    servers === null
+      ? []
+      : [logins.of(servers ?? command.opts().server, at === 0 ? 'source' : 'destination')],
+  );
+  expect(given.map(({ args }) => args.auth)).toEqual(expected);
 });
 
 it('withholds every kind of credential, and keeps TLS', async () => {
-  const logins = { authFile: 'f', saslUser: 'u', jaas: 'j', kerberos: true, kerberosKeytab: 'k' };
-  const tlsDefaults = () => ({ ca: 'ca', cert: 'cert', key: 'key' });
-  const args = { server, ...logins, tlsCert: 'c', tlsKey: 'k', tlsCa: 'ca', tlsDefaults };
-  const env = { QUOLL_KERBEROS: 'true', QUOLL_SASL_PASSWORD: 'p', QUOLL_TLS_CA_PASSWORD: 'ca' };
-  const { destination } = pairOperands([undefined, 'far:1'], args, env, () => true);
-  expect({ ...destination.args, tlsDefaults: await destination.args.tlsDefaults?.() }).toEqual({
-    server,
+  const line = '--auth-file f --sasl-user u --jaas j --kerberos --kerberos-keytab k';
+  const command = commandWith(`${line} --tls-cert c --tls-key k --tls-ca ca`, HOME);
+  command.setOptionValue('tlsDefaults', () => ({ ca: 'ca', cert: 'cert', key: 'key' }));
+  const variables = { QUOLL_KERBEROS: '1', QUOLL_SASL_PASSWORD: 'p', QUOLL_TLS_CA_PASSWORD: 'ca' };
+  const { args, env } = new Logins(command, [NONE, 'far:1'], variables).of('far:1', 'destination');
+  expect({ ...args, tlsDefaults: await args.tlsDefaults?.() }).toEqual({
+    server: HOME.QUOLL_SERVER,
     tls: true,
     tlsCa: 'ca',
     tlsDefaults: { ca: 'ca' },
   });
-  expect(destination.env).toEqual({ QUOLL_TLS_CA_PASSWORD: 'ca' });
+  expect(env).toEqual({ QUOLL_TLS_CA_PASSWORD: 'ca' });
 });
 
 it('does not complete a typed SASL user with the password of a variable', () => {
-  const args = { server, saslUser: 'u', ...TO };
-  const env = { QUOLL_SASL_PASSWORD: 'p' };
-  expect(() => pairOperands(['far:1', undefined], args, env, () => true)).toThrow(
-    'needs --sasl-password-file',
-  );
+  const command = commandWith('--sasl-user u', { ...HOME, QUOLL_SASL_PASSWORD: 'p' });
+  expect(() => new Logins(command, ['far:1']).of('far:1')).toThrow('needs --sasl-password-file');
 });

@@ -64,7 +64,12 @@ export function addConnectionOptions(command: Command): Command {
 }
 
 function withVariable(option: Option): Option {
-  return option.env(`QUOLL_${option.name().toUpperCase().replaceAll('-', '_')}`);
+  return option.env(variableOf(option.attributeName()));
+}
+
+/** Such as QUOLL_AUTH_FILE for `authFile`. */
+export function variableOf(attribute: string): string {
+  return `QUOLL_${attribute.replace(/[A-Z]/g, '_$&').toUpperCase()}`;
 }
 
 /** Adds `--to-auth` and the like, which `destinationConnection` reads. */

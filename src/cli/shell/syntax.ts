@@ -1,3 +1,6 @@
+import { isDeepStrictEqual } from 'node:util';
+import { printable } from '../../common/base/printable.ts';
+import { shellWord } from '../../common/base/shell-word.ts';
 import { CommandError } from '../exit-code.ts';
 
 /** zkCli's quoting: a quote counts only at the start of a word, and there are no escapes. */
@@ -5,6 +8,15 @@ export function splitWords(line: string): string[] {
   return [...line.matchAll(/"([^"]*)"|'([^']*)'|[^ \t"'][^ \t]*/g)].map(
     ([word, double, single]) => double ?? single ?? word,
   );
+}
+
+/** The line that `splitWords` reads as these words. A placeholder stands for one that has none. */
+export function joinWords(words: readonly string[]): string {
+  const spell = (word: string): string | undefined =>
+    [shellWord(word), `"${word}"`, word].find(
+      (text) => printable(text) === text && isDeepStrictEqual(splitWords(text), [word]),
+    );
+  return words.map((word) => spell(word) ?? 'PATH').join(' ');
 }
 
 export interface ParsedWords {

@@ -1,3 +1,4 @@
+import { commandText } from '../../common/base/command-text.ts';
 import { printable } from '../../common/base/printable.ts';
 import type { GuardInfo } from '../../common/protocol/exact.ts';
 import type { SessionList } from '../../server/admin/activity/report.ts';
@@ -52,7 +53,7 @@ export function hasHiddenGuard({ findings }: StatusReport, guards: readonly Guar
 }
 
 function holderText({ path, session, isSessionOpen, isConnected }: GuardStatus): string {
-  const cure = `Run it again, or "quoll undo --release ${path}".`;
+  const cure = `Run it again, or "${commandText`quoll undo --release ${path}`}".`;
   if (!isSessionOpen) return `Abandoned: the command has ended. ${cure}`;
   if (isConnected === false) return `Abandoned, unless the command is reconnecting. ${cure}`;
   if (isConnected) return `Running: its session ${session} is connected.`;

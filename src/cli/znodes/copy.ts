@@ -1,5 +1,5 @@
+import { commandText } from '../../common/base/command-text.ts';
 import { printable } from '../../common/base/printable.ts';
-import { shellWord } from '../../common/base/shell-word.ts';
 import { isExactDump } from '../../common/subtree/dump-file.ts';
 import {
   ConcurrentWriteError,
@@ -18,6 +18,7 @@ import {
   writeSubtree,
 } from '../../common/subtree/write.ts';
 import { CommandError, InvocationError } from '../exit-code.ts';
+import { joinWords } from '../shell/syntax.ts';
 import { readDump } from './dump.ts';
 import { follow } from './follow.ts';
 import { count } from './format.ts';
@@ -139,9 +140,9 @@ function removalText({ typed, sessions }: Run, { servers, path }: Location): str
     const value = typed.options[name];
     return typeof value === 'string' ? [`--${name}`, value] : [];
   });
-  const program = sessions.isBorrowed && servers === undefined ? [] : ['quoll'];
+  if (sessions.isBorrowed && servers === undefined) return joinWords(['rm', path]);
   const target = servers === undefined ? typedTarget : ['--server', servers];
-  return printable([...program, 'rm', path, ...target].map(shellWord).join(' '));
+  return commandText`quoll rm ${path} ${target}`;
 }
 
 export async function load(run: Run, args: CopyArguments): Promise<void> {

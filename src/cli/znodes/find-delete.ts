@@ -1,6 +1,6 @@
+import { commandText } from '../../common/base/command-text.ts';
 import { childPath } from '../../common/base/path.ts';
 import { printable } from '../../common/base/printable.ts';
-import { shellWord } from '../../common/base/shell-word.ts';
 import type { Stat } from '../../common/protocol/records.ts';
 import { RAISE_HEAP, SubtreeError } from '../../common/subtree/errors.ts';
 import { checkPath, checkWritable, somePaths } from '../../common/subtree/paths.ts';
@@ -131,7 +131,7 @@ async function printPaths({ output, json }: Run, leaves: readonly Leaf[]): Promi
 }
 
 function uncheckedText(path: string, unchecked: number): string {
-  const marker = printable(shellWord(childPath(path, 'marker')));
+  const marker = commandText`${childPath(path, 'marker')}`;
   return `Could not check for use, because no scanned znode has an age between half of --older-than and all of it: skipping ${count(unchecked, 'znode')} that had children at some time. To make the check possible, create a znode such as ${marker}, wait until the applications have used each of their locks, and run this command again with an --older-than that is longer than that wait, but at most twice as long.\n`;
 }
 

@@ -8,9 +8,9 @@ import { ERR_GUARDED } from '../../common/protocol/exact.ts';
 import { hasCode, SubtreeError } from '../../common/subtree/errors.ts';
 import type { CommandContext } from '../command.ts';
 import { ConnectError } from '../connection/connect-once.ts';
+import { Logins } from '../connection/logins.ts';
 import { addConnectionOptions } from '../connection/options.ts';
 import { serversOption } from '../connection/servers.ts';
-import { type OperandPair, pairOperands } from '../connection/two-ensembles.ts';
 import { hasOption } from '../defaults/options.ts';
 import { CommandError, ExitCode, explain } from '../exit-code.ts';
 import { StandardOutput, type Stdio } from '../stdio.ts';
@@ -44,6 +44,7 @@ export interface ZnodeRun extends Run {
 }
 
 const WITHOUT_JSON = ['dump', 'edit', 'lock'];
+const WITH_ONE_LOCATION = ['dump', 'load'];
 const FAILURES = [ZooKeeperError, ConnectError, SubtreeError, CommandError];
 const DENIALS = ['noAuth', 'sessionClosedRequireSaslAuth'] as const;
 
@@ -64,10 +65,9 @@ function describe(error: Error): string {
   return printable(advice === undefined || hasNote ? error.message : `${error.message}; ${advice}`);
 }
 
-function credentialsHint(error: Error, command: Command, pair: OperandPair | null): string {
-  if (pair !== null) return pair.loginAdvice && lacksLogin(error) ? ` (${pair.loginAdvice})` : '';
-  const isDenied = hasCode(error, 'noAuth') && hasOption(command, 'auth');
-  return isDenied ? ' (log in with --auth, --tls-cert or --jaas)' : '';
+function credentialsHint(error: Error, logins: Logins): string {
+  const advice = lacksLogin(error) ? logins.advice() : null;
+  return advice === null ? '' : ` (${advice})`;
 }
 
 function lacksLogin(error: unknown): boolean {
@@ -76,11 +76,16 @@ function lacksLogin(error: unknown): boolean {
   return hasCode(error, ...DENIALS);
 }
 
-function pairOf(command: Command): OperandPair | null {
-  if (!hasOption(command, 'toAuth')) return null;
-  const servers = command.args.map(parseLocation).map((one) => (one === null ? null : one.servers));
-  const isTyped = (option: string): boolean => command.getOptionValueSource(option) === 'cli';
-  return pairOperands(servers, command.opts(), process.env, isTyped);
+/** The hosts of the source and the destination, as `Logins` takes them. */
+function hostsOf(command: Command): (string | undefined | null)[] {
+  const at = command.name() === 'load' ? 1 : 0;
+  const count = hasOption(command, 'toAuth')
+    ? 2
+    : Number(WITH_ONE_LOCATION.includes(command.name()));
+  return command.args
+    .slice(at, at + count)
+    .map(parseLocation)
+    .map((one) => (one === null ? null : one.servers));
 }
 
 /** Adds the common options, and runs `action` with sessions that open on demand. */
@@ -98,10 +103,10 @@ export function sessionsAction<A>(
     const args = command.opts<A & SessionArguments & { json?: boolean }>();
     const { json = false } = args;
     const output = new StandardOutput(stdio.stdout);
-    const pair = pairOf(command);
-    const sessions = new CommandSessions(args, session, terminal, pair);
+    const logins = new Logins(command, hostsOf(command));
+    const sessions = new CommandSessions(args, session, terminal, logins);
     const fail = (error: Error): void => {
-      printFailure(terminal, describe(error) + credentialsHint(error, command, pair), error);
+      printFailure(terminal, describe(error) + credentialsHint(error, logins), error);
       setExitCode(failureCode);
     };
     const streams = { stdin: stdio.stdin, output, terminal };

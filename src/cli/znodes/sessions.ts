@@ -5,13 +5,11 @@ import { errorOf } from '../../common/base/error-of.ts';
 import { JUTE_MAXBUFFER_DEFAULT } from '../../common/base/limits.ts';
 import type { SubtreeLocation, TreeClient } from '../../common/subtree/tree.ts';
 import type { SessionList } from '../../server/admin/activity/report.ts';
-import { ConnectError, connectOnce } from '../connection/connect-once.ts';
 import { knownSessions } from '../connection/known-sessions.ts';
-import { loadConnection } from '../connection/load.ts';
+import type { Logins, Side } from '../connection/logins.ts';
 import type { ConnectionArguments } from '../connection/options.ts';
 import { REPLY_BYTES_MAX } from '../connection/servers.ts';
 import { loadTarget } from '../connection/target.ts';
-import type { OperandPair } from '../connection/two-ensembles.ts';
 import { localAccessOf } from '../defaults/local-server.ts';
 import { InvocationError } from '../exit-code.ts';
 import type { Terminal } from '../terminal.ts';
@@ -60,17 +58,16 @@ export class CommandSessions {
   private readonly args: SessionArguments;
   private readonly borrowed: Client | undefined;
   private readonly terminal: Terminal;
-  private readonly pair: OperandPair | null;
+  private readonly logins: Logins;
   private readonly opened = new Map<string, Session>();
 
-  /** `pair` is null for a command that cannot reach two ensembles. */
   constructor(
     args: SessionArguments,
     borrowed: Client | undefined,
     terminal: Terminal,
-    pair: OperandPair | null,
+    logins: Logins,
   ) {
-    this.pair = pair;
+    this.logins = logins;
     this.terminal = terminal;
     this.args = args;
     this.borrowed = borrowed;
@@ -93,7 +90,7 @@ export class CommandSessions {
     const { args } = this;
     const access = args.tokenDir === undefined ? null : localAccessOf(args.tokenDir);
     if (access !== null) {
-      const separate = new CommandSessions(args, undefined, this.terminal, null);
+      const separate = new CommandSessions(args, undefined, this.terminal, this.logins);
       try {
         const zk = await separate.client();
         await zk.addAuth('local', access.token);
@@ -111,10 +108,7 @@ export class CommandSessions {
     return (await this.open(undefined, 'source')).tree;
   }
 
-  async place(
-    { servers, path }: Location,
-    side: 'source' | 'destination',
-  ): Promise<SubtreeLocation & Session> {
+  async place({ servers, path }: Location, side: Side): Promise<SubtreeLocation & Session> {
     return { ...(await this.open(servers, side)), path };
   }
 
@@ -132,12 +126,11 @@ export class CommandSessions {
     await Promise.all(own.map(({ zk }) => zk.close()));
   }
 
-  private async open(given: string | undefined, side: 'source' | 'destination'): Promise<Session> {
-    const { args, pair } = this;
+  private async open(given: string | undefined, side: Side): Promise<Session> {
+    const { args } = this;
     const { maxRequestBytes = JUTE_MAXBUFFER_DEFAULT, sessionTimeout } = args;
     const servers = given ?? args.server;
-    const own = pair?.[side];
-    const key = `${own === pair?.source ? '' : 'to '}${servers}`;
+    const key = `${this.logins.isSeparate(side) ? 'to ' : ''}${servers}`;
     let session = this.opened.get(key);
     if (session !== undefined) return session;
     const options = {
@@ -149,16 +142,7 @@ export class CommandSessions {
     const zk =
       servers === undefined
         ? (this.borrowed as Client)
-        : await connectOnce(
-            servers,
-            await loadConnection(own?.args ?? args, own?.env),
-            options,
-          ).catch((error: unknown) => {
-            // The server may require a client certificate or a SASL login.
-            if (!(error instanceof ConnectError && own?.isWithheld && pair?.loginAdvice))
-              throw error;
-            throw new ConnectError(`${error.message} (${pair.loginAdvice})`, { cause: error });
-          });
+        : await this.logins.connect(servers, side, options);
     session = { zk, tree: clientTree(zk, maxRequestBytes) };
     this.opened.set(key, session);
     return session;

@@ -1,6 +1,7 @@
 import type { Command } from 'commander';
-import { shellWord } from '../../common/base/shell-word.ts';
+import { commandText } from '../../common/base/command-text.ts';
 import { fullName } from '../defaults/options.ts';
+import { joinWords } from '../shell/syntax.ts';
 
 /** By name without the dashes. True stands for an option without a value, and false removes one. */
 export type TypedOptions = Readonly<Record<string, string | boolean | readonly string[]>>;
@@ -31,10 +32,8 @@ export class TypedCommand {
       if (typeof value === 'object') return value.flatMap((one) => [`--${name}`, one]);
       return value ? [`--${name}`] : [];
     });
-    const line = [...fullName(command).split(' '), ...command.args, ...options]
-      .map(shellWord)
-      .join(' ');
-    return this.isInShell ? `"${line}"` : `"quoll ${line}"`;
+    const words = [...fullName(command).split(' '), ...command.args, ...options];
+    return `"${this.isInShell ? joinWords(words) : commandText`quoll ${words}`}"`;
   }
 }
 

@@ -1,8 +1,8 @@
 import { realpath, rm } from 'node:fs/promises';
 import { dirname } from 'node:path';
+import { commandText } from '../../common/base/command-text.ts';
 import { errorOf } from '../../common/base/error-of.ts';
 import { printable } from '../../common/base/printable.ts';
-import { shellWord } from '../../common/base/shell-word.ts';
 import { syncDirectory } from '../../common/io/node/files/replace-file.ts';
 import type { GuardInfo } from '../../common/protocol/exact.ts';
 import { guardsOf, overlapping, UNDO_LABEL } from '../../common/subtree/guard.ts';
@@ -180,5 +180,5 @@ export class UndoResumption {
 
 /** The file outlasts an undo that is finished elsewhere, and a rerun would revert later writes. */
 function adviceFor({ finishing, file }: SavedUndo): string {
-  return `unless that was done from another machine, finish it on its own ensemble with ${finishing}. To give it up and delete its file, pass --release --from ${shellWord(file)}`;
+  return `unless that was done from another machine, finish it on its own ensemble with ${finishing}. To give it up and delete its file, pass ${commandText`--release --from ${file}`}`;
 }

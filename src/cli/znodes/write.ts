@@ -5,11 +5,11 @@ import {
   ZooKeeperError,
 } from '../../client/errors.ts';
 import type { NodeOptions } from '../../client/node-options.ts';
+import { commandText } from '../../common/base/command-text.ts';
 import { errorOf } from '../../common/base/error-of.ts';
 import { JUTE_MAXBUFFER_DEFAULT } from '../../common/base/limits.ts';
 import { parentPath } from '../../common/base/path.ts';
 import { printable } from '../../common/base/printable.ts';
-import { shellWord } from '../../common/base/shell-word.ts';
 import { unlessAborted } from '../../common/io/abort.ts';
 import type { AclEntry } from '../../common/protocol/acl.ts';
 import { deleteSubtree } from '../../common/subtree/delete.ts';
@@ -49,7 +49,7 @@ async function readData(
 export function namingCheck(command: 'ls' | 'get', path: string): (error: unknown) => never {
   return (error) => {
     if (!(error instanceof ZooKeeperError && error.isOutcomeUnknown)) throw error;
-    const advice = `before you repeat it, check with "quoll ${command} ${shellWord(path)}"`;
+    const advice = `before you repeat it, check with "${commandText`quoll ${command} ${path}`}"`;
     throw new CommandError(`${error.message}; ${advice}`, { cause: error });
   };
 }
@@ -64,7 +64,9 @@ function reportingParents<T>(
   const parent = parentPath(run.path);
   if (parent === '/') return write();
   const effect = `missing parents of ${run.path} may have been created`;
-  const check = sequential ? `unless "quoll ls ${shellWord(parent)}" shows the new znode, ` : '';
+  const check = sequential
+    ? `unless "${commandText`quoll ls ${parent}`}" shows the new znode, `
+    : '';
   // The data may be a secret, or come from a pipe.
   const rerun = data.length === 0 ? run.typed.text() : 'the same command again';
   return reportingPartialEffect(run.terminal, (begin) => {

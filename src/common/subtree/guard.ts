@@ -1,5 +1,6 @@
 /** The replicated guard, which keeps other clients out of a subtree while it is half-written. */
 
+import { commandText } from '../base/command-text.ts';
 import { isWithin } from '../base/path.ts';
 import { type ExactAnnouncement, GuardAction, type GuardInfo } from '../protocol/exact.ts';
 import { SubtreeError, unless } from './errors.ts';
@@ -33,7 +34,7 @@ export function overlapping<G extends { readonly path: string }>(
 
 export function guardedError({ path, label, isSessionOpen }: GuardInfo): SubtreeError {
   const advice = isSessionOpen ? 'wait for it, or if it has ended, run it again' : 'run it again';
-  const message = `${path} is guarded by an unfinished ${label}; ${advice}, or give it up with "quoll undo --release ${path}"`;
+  const message = `${path} is guarded by an unfinished ${label}; ${advice}, or give it up with "${commandText`quoll undo --release ${path}`}"`;
   return new SubtreeError('guarded', message);
 }
 
