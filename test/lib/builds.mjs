@@ -30,6 +30,7 @@ export const storedReleases = [
   '775882bf',
   '0898fb50',
   '1819d78a',
+  '619147e6',
 ];
 /** The only release that is built: this version must run beside it, and roll back to it. */
 export const previousRelease = storedReleases.at(-1);

@@ -2,11 +2,4 @@
 //
 // `rows` is a regular expression for the results of `breakingChanges`. `step` is a phrase from the
 // break's upgrade step, under "Before you upgrade" in CHANGELOG.md.
-export const acceptedBreaks = [
-  {
-    rows: /^(type|export) \S+ ReentrantMutex\b.* was removed$/,
-    step: '`ReentrantMutex` is removed',
-  },
-  { rows: /^(command|flag) rescue\b.* was removed$/, step: '`quoll rescue` is removed' },
-  { rows: /^(type|export) quoll\/protocol .* was removed$/, step: '`quoll/protocol` is removed' },
-];
+export const acceptedBreaks = [];

@@ -1,6 +1,6 @@
 // Writes testdata/COMMIT.zip with the build of that commit: data directories, the trees and sessions
-// in them, a backup, archives, subtree dumps, tenant policies, an undo's source and the public surface.
-// Needs Debian's ZooKeeper.
+// in them, a backup, archives, subtree dumps, tenant policies, an undo's source, an export and the
+// public surface. Needs Debian's ZooKeeper.
 //   node test/release/record.mjs [COMMIT]
 import assert from 'node:assert/strict';
 import {
@@ -353,6 +353,10 @@ await withDeployment(layouts.standalone, async (deployment) => {
   const { file, contents } = await recordUndo(build, port, deployment.dataDirectory('standalone'));
   writeFileSync(join(recording, 'saved.undo.br'), brotliCompressSync(file));
   writeTable('undone', { contents });
+});
+await withRecorded('take-over', async (source) => {
+  const into = join(recording, 'export');
+  await run('export', source.dataDirectory('take-over-1'), '--into', into, '--no-fence');
 });
 writeTable('service', await withRecorded('ensemble', (all) => serviceOf(build, all)));
 packRelease(commit, recording);

@@ -286,6 +286,24 @@ describe.each(storedReleases)('release %s', (commit) => {
     });
   }
 
+  if (storedReleases.indexOf(commit) >= storedReleases.indexOf('619147e6')) {
+    test("an export's record is accepted by its own ensemble, and by no other", async () => {
+      const from = ['--from', join(recording, 'export'), '--json'];
+      const install = (name, ...args) =>
+        quoll(build, 'install-export', restored([name]).dataDirectory(name), ...from, ...args);
+      const zooKeeper = restored(['take-over-3']).dataDirectory('take-over-3');
+      const other = await install('member-1', '--zookeeper-config', zooKeeper);
+      expect(other).toMatchObject({ code: ExitCode.dataDirectory });
+      expect(other.stderr + other.stdout).toContain('another ensemble');
+      const own = await install('take-over-2');
+      expect(own).toMatchObject({ code: 0 });
+      const { ensemble, zxid, position } = JSON.parse(own.stdout);
+      const record = readFileSync(join(recording, 'export/version-2/quoll-export'), 'utf8');
+      expect(record).toContain(`ensemble=${ensemble}\n`);
+      expect(record).toContain(` ${position.slot}\nzxid=${zxid}\n`);
+    });
+  }
+
   test.each(layoutNames)('%s: every znode, stat and session is kept', async (layout) => {
     const ports = await restored(layouts[layout]).start();
     const tree = { ...pinned(`${layout}-tree`) };
