@@ -22,8 +22,13 @@ export const GET_DATA_RULES: Rules = { ...DATA_RULES, watch };
 export const VERSION_RULES: Rules = { ...CALL_RULES, version };
 export const SET_DATA_RULES: Rules = { ...DATA_RULES, version };
 
-export const CREATE_RULES: Rules = {
-  ...DATA_RULES,
+/** The parts of a transaction or a group of reads. Its `commit` or `run` takes the limits. */
+export const READ_PART_RULES: Rules = { as: Option.as };
+export const VERSION_PART_RULES: Rules = { version };
+export const SET_DATA_PART_RULES: Rules = { as: Option.as, version };
+
+export const CREATE_PART_RULES: Rules = {
+  as: Option.as,
   // `newCreate` checks the mode and the range of the TTL, and reports BadArguments.
   mode: Option.any,
   ttlMs: Option.timeout,
@@ -31,6 +36,8 @@ export const CREATE_RULES: Rules = {
   sequential: Option.boolean,
   acl: Option.acl,
 };
+
+export const CREATE_RULES: Rules = { ...CALL_RULES, ...CREATE_PART_RULES };
 
 export const CREATE_RECURSIVE_RULES: Rules = {
   ...CREATE_RULES,

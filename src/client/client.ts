@@ -33,7 +33,7 @@ import { Listeners, type ListenOptions } from './listeners.ts';
 import { type ChildrenWithData, getChildrenWithData, type Listing } from './listing.ts';
 import { INSTRUMENTATION } from './observers.ts';
 import { type CreateOptions, type GetDataOptions, Operations } from './operations.ts';
-import { CALL_RULES, checkOptions, limitsOf } from './options.ts';
+import { CALL_RULES, checkOptions } from './options.ts';
 import { type PutOptions, put } from './put.ts';
 import { getQuota, type Quota, type QuotaLimits, removeQuota, setQuota } from './quota.ts';
 import { type NodeData, nothing } from './reply.ts';
@@ -155,6 +155,11 @@ export class Client extends Operations {
   /** @internal Whether `close` has been called. The session lasts until the tasks have returned. */
   get isClosing(): boolean {
     return this.closing !== null;
+  }
+
+  /** @internal Whether the session has ended or is ending, because the client has closed. */
+  get hasEndedSession(): boolean {
+    return this.isEndingSession || this.state === 'closed';
   }
 
   /** Calls `listener` on `close`, before the session ends. Returns a function that unsubscribes. */
@@ -308,7 +313,7 @@ export class Client extends Operations {
 
   /** The paths of a znode and its descendants, each parent before its children. */
   walk(path: string, options: CallOptions = {}): AsyncGenerator<string, void, undefined> {
-    return walk(path, (paths) => listEach(this, paths, options));
+    return walk(path, (paths) => listEach(this, paths, checkOptions('walk', options, CALL_RULES)));
   }
 
   /** The data and stat of a znode and its descendants, by path. Not an atomic snapshot. */
@@ -336,10 +341,10 @@ export class Client extends Operations {
   }
 
   /**
-   * Fires the signals of all grants, and waits up to `closeTimeoutMs` for the recipes' tasks, which
-   * can use the client meanwhile. Then ends the session, which deletes its ephemerals at once.
-   * Earlier calls are answered first. Never throws: if no server is reachable, the session expires
-   * instead.
+   * Fires the signals of all grants, and rejects the calls that wait for a grant or a job. Waits up
+   * to `closeTimeoutMs` for the recipes' tasks, which can use the client meanwhile. Then ends the
+   * session, which deletes its ephemerals at once. Earlier requests are answered first. Never
+   * throws: if no server is reachable, the session expires instead.
    */
   close(): Promise<void> {
     if (this.closing !== null) return this.closing;
@@ -377,8 +382,8 @@ export class Client extends Operations {
   }
 
   /** One deadline for all requests of a method. */
-  private deadlineOf(options: CallOptions): CallOptions {
-    return withOneDeadline(this.driver, limitsOf(options));
+  private deadlineOf({ signal, timeoutMs }: CallOptions): CallOptions {
+    return withOneDeadline(this.driver, { signal, timeoutMs });
   }
 
   private listingOf<A extends As>(

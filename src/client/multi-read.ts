@@ -1,7 +1,7 @@
 import type { Reader } from '../common/base/reader.ts';
 import { Writer } from '../common/base/writer.ts';
 import { Err, Op } from '../common/protocol/constants.ts';
-import { DATA_RULES } from './call-rules.ts';
+import { READ_PART_RULES } from './call-rules.ts';
 import { Call } from './core/call.ts';
 import type { As, Decoded } from './data.ts';
 import { errorOf, type ZooKeeperError } from './errors.ts';
@@ -36,7 +36,7 @@ export class MultiRead<R extends readonly unknown[] = []> {
     options?: { readonly as?: A },
   ): MultiRead<[...R, ReadResult<NodeData<Decoded<A>>>]> {
     const part = new Call(Op.getData, path, readNodeData);
-    part.context = checkOptions('multiRead getData', options, DATA_RULES).as;
+    part.context = checkOptions('multiRead getData', options, READ_PART_RULES).as;
     this.add(part);
     return this as unknown as MultiRead<[...R, ReadResult<NodeData<Decoded<A>>>]>;
   }

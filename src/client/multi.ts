@@ -7,7 +7,7 @@ import { Err, Op } from '../common/protocol/constants.ts';
 import { operations } from '../common/protocol/operations.ts';
 import type { Stat } from '../common/protocol/records.ts';
 import { invalidPathError } from './call-errors.ts';
-import { CREATE_RULES, SET_DATA_RULES, VERSION_RULES } from './call-rules.ts';
+import { CREATE_PART_RULES, SET_DATA_PART_RULES, VERSION_PART_RULES } from './call-rules.ts';
 import { Call, type Decode } from './core/call.ts';
 import { encodeBody } from './core/request.ts';
 import { type As, type Encodable, encodeData } from './data.ts';
@@ -99,7 +99,11 @@ export class Multi<R extends readonly unknown[] = []> {
     options?: MultiVersion & { readonly as?: A },
   ): Multi<[...R, Stat]> {
     const part = new Call(Op.setData, path, readStat);
-    const { version = ANY_VERSION, as } = checkOptions('multi setData', options, SET_DATA_RULES);
+    const { version = ANY_VERSION, as } = checkOptions(
+      'multi setData',
+      options,
+      SET_DATA_PART_RULES,
+    );
     part.argument = version;
     part.data = encodeData(data, as);
     this.add(part);
@@ -141,7 +145,7 @@ export class Multi<R extends readonly unknown[] = []> {
     options: (NodeOptions & { readonly as?: As }) | undefined,
     withStat: boolean,
   ): void {
-    const checked = checkOptions('multi create', options, CREATE_RULES);
+    const checked = checkOptions('multi create', options, CREATE_PART_RULES);
     const part = newCreate(path, checked, withStat, this.defaultAcl);
     part.data = encodeData(data, checked.as);
     this.add(part);
@@ -161,7 +165,7 @@ function checkOf(path: string, version: number): Call {
 }
 
 function versionOf(options: MultiVersion | undefined): number {
-  return checkOptions('multi', options, VERSION_RULES).version ?? ANY_VERSION;
+  return checkOptions('multi', options, VERSION_PART_RULES).version ?? ANY_VERSION;
 }
 
 /** Appends one operation. For an invalid path it throws BadArgumentsError and appends nothing. */

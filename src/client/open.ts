@@ -68,6 +68,8 @@ export interface World {
   readonly seed: number;
   /** The default data of a lock's znode, which says who holds it. Default: empty. */
   readonly processName?: string;
+  /** @internal Set if the network was made from the `tls` option, which is otherwise refused. */
+  readonly usesTls?: boolean;
 }
 
 const SESSION_TIMEOUT_MS = 10_000;
@@ -93,16 +95,16 @@ const RULES: Rules = {
   maxRequestBytes: Option.number(1),
   backOff: Option.object,
   logger: LOGGER_RULE,
-  // The transport checks it.
-  tls: Option.any,
 };
+/** The transport checks `tls`. */
+const RULES_WITH_TLS: Rules = { ...RULES, tls: Option.any };
 const BACK_OFF_RULES: Rules = { minMs: Option.duration, maxMs: Option.duration };
 /** The protocol carries the session timeout as a signed 32-bit integer. */
 const SESSION_TIMEOUT_MAX_MS = 2 ** 31 - 1;
 
 /** Returns a client that is connecting. Its calls wait until it is connected. */
 export function openClient(servers: string, given: GivenOptions, world: World): Client {
-  const options = checkOptions('connect', given as ClientOptions, RULES);
+  const options = checkClientOptions(given, world);
   const { hosts, chroot } = parseConnectString(servers);
   const backOff = checkOptions('connect backOff', options.backOff, BACK_OFF_RULES);
   const { minMs = BACK_OFF.minMs, maxMs = BACK_OFF.maxMs } = backOff;
@@ -131,7 +133,7 @@ export function openClient(servers: string, given: GivenOptions, world: World): 
     session,
     network,
     sessionNetwork: login,
-    usesTls: 'tls' in options && Boolean(options.tls),
+    usesTls: world.usesTls === true,
     clock,
     diagnostics,
     log: options.logger === undefined ? null : new ClientLog(options.logger, clock),
@@ -147,10 +149,9 @@ export async function connectClient(
   world: World,
 ): Promise<Client> {
   const client = openClient(servers, options, world);
-  const { signal, connectTimeoutMs: timeoutMs = CONNECT_TIMEOUT_MS } = checkOptions(
-    'connect',
-    options as ClientOptions,
-    RULES,
+  const { signal, connectTimeoutMs: timeoutMs = CONNECT_TIMEOUT_MS } = checkClientOptions(
+    options,
+    world,
   );
   try {
     await client.connected({ timeoutMs, signal });
@@ -159,4 +160,12 @@ export async function connectClient(
     await client.close();
     throw error;
   }
+}
+
+function checkClientOptions(given: GivenOptions, { usesTls }: World): ClientOptions {
+  return checkOptions(
+    'connect',
+    given as ClientOptions,
+    usesTls === undefined ? RULES : RULES_WITH_TLS,
+  );
 }

@@ -1,6 +1,6 @@
 import { getEventListeners } from 'node:events';
 import { type AddressInfo, createServer, type Socket } from 'node:net';
-import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { type Client, connect, digestMd5, OPEN_ACL, open, Perm } from '../entry/client.ts';
 import { startServer, type TestServer } from '../entry/testing.ts';
 
@@ -83,13 +83,14 @@ describe('options', () => {
     expect(await zk.exists('/misnamed')).toMatchObject({ version: 0, numChildren: 0 });
   });
 
-  it('of another call warn once', async () => {
-    const warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
-    onTestFinished(() => warn.mockRestore());
-    for (let i = 0; i < 2; i++) await zk.exists('/', { as: 'json' } as never);
-    expect(warn.mock.calls.map(([message]) => message)).toEqual([
-      'exists: the option "as" of another call is ignored; the options are signal, timeoutMs, watch',
-    ]);
+  it('of another call are refused too', async () => {
+    await zk.create('/versioned');
+    await zk.setData('/versioned', 'newer');
+    await expect(zk.deleteRecursive('/versioned', { version: 0 } as never)).rejects.toThrow(
+      'deleteRecursive: unknown option "version"; the options are signal, timeoutMs',
+    );
+    expect(await zk.exists('/versioned')).not.toBeNull();
+    await expect(client({ ca: 'PEM' })).rejects.toThrow(/unknown option "ca".*, tls$/);
   });
 
   it('set a default ACL for every kind of create', async () => {

@@ -1,6 +1,5 @@
 /** Validates options as plain JavaScript, JSON files and environment variables deliver them. */
 import { type AclEntry, lacksHash } from '../common/protocol/acl.ts';
-import { OPTION_NAMES, type OptionName } from './option-names.ts';
 
 /** The limits of one call. */
 export interface CallOptions {
@@ -29,17 +28,17 @@ export interface Rule {
   readonly isRefused?: true;
 }
 
-export type Rules = { readonly [name in OptionName]?: Rule };
+/** The options that one call takes, by name. */
+export type Rules = Readonly<Record<string, Rule>>;
 
 type WarningHandler = (message: string, code: string) => void;
 
 const INVALID = Symbol('invalid');
-/** Bounds the memory used when a program passes data as options. */
+/** Bounds the memory of warnings whose keys have a path. */
 const WARNINGS_MAX = 1_000;
 const warned = new Set<string>();
 let warn: WarningHandler = (message) => console.warn(`quoll: ${message}`);
 
-const KNOWN_NAMES: ReadonlySet<string> = new Set(OPTION_NAMES);
 /** A grant may be passed as options, or spread into them, for its signal. */
 const GRANT_FIELDS = new Set(['path', 'partition', 'fencingToken', 'isHeld', 'ended', 'multi']);
 
@@ -115,7 +114,7 @@ interface CommonRules {
   integer(min: number, max?: number): Rule;
   number(min: number): Rule;
   oneOf(...values: readonly string[]): Rule;
-  /** For a likely mistake that would be harmful to ignore. */
+  /** For a likely mistake, whose error should say what to do instead. */
   refused(advice: string): Rule;
 }
 
@@ -163,9 +162,9 @@ const NO_OPTIONS = Object.freeze({});
 
 /**
  * Returns the options with their values normalised; the same object if none needs it. Null means
- * "not set". An invalid value throws a TypeError that names the option, and so does a name that no
- * call takes. Another call's option only warns, once, because programs pass one object to several
- * calls.
+ * "not set". An invalid value throws a TypeError that names the option, and so does every name that
+ * is not in `rules`: a caller relies on each option, so ignoring a `ca` or a `version` would send a
+ * password in clear or lose an update. Every public call passes its options through here.
  */
 export function checkOptions<T extends object>(
   subject: string,
@@ -178,14 +177,14 @@ export function checkOptions<T extends object>(
   for (const key in options) {
     const value = options[key];
     if (value === undefined) continue;
-    const rule = Object.hasOwn(rules, key) ? rules[key as OptionName] : undefined;
-    if (rule === undefined) {
-      if (inheritsSignal(options)) return checkOptions(subject, picked(options, rules), rules);
-      if (!isGrantField(options, key)) warnOfOther(subject, key, rules);
-      continue;
-    }
+    const rule = Object.hasOwn(rules, key) ? rules[key] : undefined;
     if (rule === Option.any) continue;
-    const read = value === null ? undefined : checkValue(subject, key, value, rule);
+    const read = rule === undefined ? INVALID : value === null ? undefined : rule.read(value);
+    if (read === INVALID) {
+      const carried = carriedOptions(options, key);
+      if (carried !== null) return checkOptions(subject, carried as T, rules);
+      throw rule ? invalidValue(subject, key, value, rule) : unknownOption(subject, key, rules);
+    }
     if (read === value) continue;
     result = { ...result, [key]: read };
     if (read === undefined) delete result[key];
@@ -197,24 +196,16 @@ export function checkOptions<T extends object>(
 export function checkValue<T>(subject: string, name: string, value: T, rule: Rule): T {
   const read = rule.read(value);
   if (read !== INVALID) return read as T;
-  throw new TypeError(`${subject}: ${name} ${rule.requirement} (got ${describe(name, value)})`);
+  throw invalidValue(subject, name, value, rule);
 }
 
-/** The validated `signal` and `timeoutMs` of options that may have those of other calls too. */
-export function limitsOf(options: CallOptions | undefined): CallOptions {
-  refuseMisuse(options);
-  if (options && !inheritsSignal(options)) {
-    for (const key in options) {
-      const isSet = options[key as keyof CallOptions] !== undefined;
-      if (isSet && !isGrantField(options, key)) refuseUnknown('options', key, CALL_RULES);
-    }
-  }
-  const { signal, timeoutMs } = options ?? {};
-  const limits = {
-    ...(signal === undefined ? {} : { signal }),
-    ...(timeoutMs === undefined ? {} : { timeoutMs }),
-  };
-  return checkOptions('options', limits, CALL_RULES);
+function invalidValue(subject: string, name: string, value: unknown, rule: Rule): TypeError {
+  return new TypeError(`${subject}: ${name} ${rule.requirement} (got ${describe(name, value)})`);
+}
+
+/** Checks the options of a call that takes only `signal` and `timeoutMs`. */
+export function checkLimits(options: CallOptions | undefined): CallOptions {
+  return checkOptions('options', options, CALL_RULES);
 }
 
 /** Error messages end up in logs, so they never show a value that may be a credential. */
@@ -226,18 +217,26 @@ function describe(name: string, value: unknown): string {
   return typeof value === 'string' ? JSON.stringify(value.slice(0, 60)) : String(value);
 }
 
-/** Whether it is an object such as an AbortController or a job, whose fields are no options. */
-export function inheritsSignal(options: object): boolean {
-  return 'signal' in options && !Object.hasOwn(options, 'signal');
-}
-
-function picked<T extends object>(options: T, rules: Rules): T {
-  const names = Object.keys(rules).filter((name) => name in options);
-  return Object.fromEntries(names.map((name) => [name, options[name as keyof T]])) as T;
-}
-
-function isGrantField(options: object, key: string): boolean {
-  return GRANT_FIELDS.has(key) && 'fencingToken' in options;
+/**
+ * The options in an object that is passed for its signal: a grant, a job or an AbortController.
+ * Null if `key` is no field of such an object.
+ */
+function carriedOptions(options: CallOptions, key: string): object | null {
+  const { signal } = options;
+  const isInstance = 'signal' in options && !Object.hasOwn(options, 'signal');
+  if (!('fencingToken' in options)) {
+    return isInstance && key === 'abort' && !Object.hasOwn(options, key)
+      ? { ...options, signal }
+      : null;
+  }
+  // A job's fields, such as `data`, are not the options that have the same names.
+  if (isInstance) return { signal };
+  if (!GRANT_FIELDS.has(key)) return null;
+  const rest: Record<string, unknown> = {};
+  for (const name in options) {
+    if (!GRANT_FIELDS.has(name)) rest[name] = options[name as keyof CallOptions];
+  }
+  return rest;
 }
 
 /**
@@ -249,23 +248,10 @@ function refuseMisuse(options: unknown): void {
   throw new TypeError('options must be an object, such as { version: 3 } or { timeoutMs: 5_000 }');
 }
 
-/** Ignoring a name such as `ssl` or `expectedVersion` would send a password or lose an update. */
-function refuseUnknown(subject: string, key: string, rules: Rules): void {
-  if (KNOWN_NAMES.has(key)) return;
+function unknownOption(subject: string, key: string, rules: Rules): TypeError {
+  const names = Object.keys(rules).filter((name) => rules[name]?.isRefused !== true);
   const problem = `${subject}: unknown option ${JSON.stringify(key.slice(0, 60))}`;
-  throw new TypeError(`${problem}; the options are ${namesOf(rules)}`);
-}
-
-function warnOfOther(subject: string, key: string, rules: Rules): void {
-  refuseUnknown(subject, key, rules);
-  const problem = `${subject}: the option "${key}" of another call is ignored`;
-  if (warned.has(problem)) return;
-  warnOnce('QUOLL_UNKNOWN_OPTION', `${problem}; the options are ${namesOf(rules)}`, problem);
-}
-
-function namesOf(rules: Rules): string {
-  const accepted = Object.entries(rules).filter(([, rule]) => rule.isRefused !== true);
-  return accepted.map(([name]) => name).join(', ');
+  return new TypeError(`${problem}; the options are ${names.join(', ')}`);
 }
 
 /** Prints a warning, unless one with the same `key` has been printed. */

@@ -52,8 +52,10 @@ export function open(servers: string, options: ConnectOptions = {}): Client {
 }
 
 function nodeWorld(options: ConnectOptions | null): World {
+  const network = new Dialer(readTlsOption(options?.tls as ClientOptions['tls']));
   return {
-    network: new Dialer(readTlsOption(options?.tls as ClientOptions['tls'])),
+    network,
+    usesTls: network.usesTls,
     clock: new ClientClock(),
     sessionClock: new SessionClock(),
     diagnostics: new ChannelDiagnostics(),

@@ -60,14 +60,13 @@ export async function connectOnce(
   const { auth = [], currentAuth = () => auth, hint, ...sasl } = connection.authentication;
   const options = {
     ...sasl,
-    tls,
     signal: abort.signal,
     sessionTimeoutMs: SESSION_TIMEOUT_MS,
     connectTimeoutMs: TIMEOUT_MS,
     requestTimeoutMs: TIMEOUT_MS,
     ...overrides,
   };
-  const client = openClient(server, options, worldOn(network));
+  const client = openClient(server, options, { ...worldOn(network), usesTls: tls });
   opened = client;
   const limits = { signal: options.signal, timeoutMs: options.connectTimeoutMs };
   await client.connected(limits).catch(async (error: unknown) => {

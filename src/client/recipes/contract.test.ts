@@ -12,6 +12,7 @@ import { RecipeTestbed, soon, traces } from '../../../test/kit/recipes/recipes.t
 import * as q from '../../entry/client.ts';
 
 /** The recipes whose state is the znode at their path. The others work below it. */
+const TAKE_DATA = /Mutex|Lock|Semaphore|Leader|PersistentNode|Barrier/;
 const OWN_THEIR_PATH =
   /^(PersistentNode|Barrier|Counter|AtomicValue|SharedValue|SharedCount|LiveConfig)$/;
 
@@ -103,14 +104,13 @@ describe.each(Object.entries(RECIPES))('%s', (name, make) => {
     });
 
     it('copies its options', async () => {
-      vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
       const root = newPath();
-      const options = { acl: structuredClone(acl), data: Buffer.from('one') };
+      const data = Buffer.from('one');
+      const options = { acl: structuredClone(acl), ...(TAKE_DATA.test(name) && { data }) };
       const subject = make(owner, `${root}/a`, options);
       Object.assign(options.acl[0] ?? {}, q.OPEN_ACL[0]);
-      options.data.write('two');
+      data.write('two');
       const finish = await subject.use?.();
-      vi.restoreAllMocks();
       expect((await owner.getACL(root)).acl).toMatchObject([{ scheme: 'digest' }]);
       const tree = await owner.readTree(root, { as: 'string' });
       expect([...tree.values()].map(({ data }) => data)).not.toContain('two');

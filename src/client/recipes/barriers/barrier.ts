@@ -46,7 +46,7 @@ export class Barrier {
     return waitWithinLimits(
       zk,
       options,
-      { operation: 'wait', path, why: 'the barrier is still set' },
+      { operation: 'wait', path, why: 'the barrier is still set', outlastsClose: true },
       async (signal) => {
         do {
           // Our server may not have applied the write that set the barrier yet.

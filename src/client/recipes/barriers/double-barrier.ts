@@ -58,7 +58,12 @@ export class DoubleBarrier {
     return waitWithinLimits(
       this.zk,
       options,
-      { operation: 'enter', path: this.path, why: 'not all members have entered' },
+      {
+        operation: 'enter',
+        path: this.path,
+        why: 'not all members have entered',
+        outlastsClose: true,
+      },
       async (signal) => {
         this.place = await awaitTurn(this.zk, this.contest, signal);
       },
@@ -70,7 +75,12 @@ export class DoubleBarrier {
     const { zk, path, place } = this;
     if (place === null) return Promise.reject(new Error(`${path}: call enter() before leave()`));
     this.place = null;
-    const wait = { operation: 'leave', path, why: 'not all members have left' };
+    const wait = {
+      operation: 'leave',
+      path,
+      why: 'not all members have left',
+      outlastsClose: true,
+    };
     return waitWithinLimits(zk, options, wait, (signal) =>
       unlessAborted(new DoubleBarrierExit(zk, path, place, signal).run(), signal),
     ).catch((error: unknown) => {

@@ -1,5 +1,4 @@
 import type { AclEntry } from '../../../common/protocol/acl.ts';
-import type { OptionName } from '../../option-names.ts';
 import {
   checkOptions,
   checkValue,
@@ -28,6 +27,7 @@ const RULES: Rules = {
   as: Option.as,
   attempts: Option.number(1),
   check: Option.function,
+  concurrency: Option.integer(1),
   // A stream could not be sent again on a retry.
   data: satisfying(
     'a string or a Uint8Array',
@@ -63,7 +63,7 @@ const RULES: Rules = {
 export function recipeOptions<T extends object>(
   subject: string,
   options: T,
-  keys: readonly (keyof T & OptionName)[],
+  keys: readonly (keyof T & string)[],
 ): T {
   const rules = Object.fromEntries(keys.map((key) => [key, RULES[key] ?? Option.any]));
   const checked = checkOptions(subject, options, rules);

@@ -40,12 +40,8 @@ interface Rested<P> {
   readonly untilMs: number;
 }
 
-const PICK_RULES: Rules = {
-  key: Option.any,
-  except: Option.any,
-  signal: Option.any,
-  isFailure: Option.any,
-};
+const PICK_RULES: Rules = { key: Option.any, except: Option.any };
+const RUN_RULES: Rules = { ...PICK_RULES, signal: Option.any, isFailure: Option.any };
 
 /** The service has no enabled instance. */
 export class NoInstanceError extends Error {
@@ -91,7 +87,7 @@ export class Balancer<P = unknown> {
   pick(options: PickOptions = {}): ServiceInstance<P> {
     if (typeof options !== 'object')
       throw new TypeError('pick: options must be an object, such as { key }');
-    const { key = '', except } = checkOptions('Balancer', options, PICK_RULES);
+    const { key = '', except } = checkOptions('pick', options, PICK_RULES);
     const enabled = this.service.enabledInstances();
     const rested = this.allowed(this.withoutResting(enabled), except);
     const candidates = rested.length > 0 ? rested : this.allowed(enabled, except);
@@ -111,9 +107,9 @@ export class Balancer<P = unknown> {
     request: (instance: ServiceInstance<P>) => Promise<T>,
     options: RunOptions = {},
   ): Promise<T> {
-    const { signal, isFailure = isNotAbort } = options;
+    const { key, except, signal, isFailure = isNotAbort } = checkOptions('run', options, RUN_RULES);
     signal?.throwIfAborted();
-    const instance = this.pick(options);
+    const instance = this.pick({ key, except });
     const { id } = instance;
     this.loads.set(id, this.loadOf(instance) + 1);
     try {

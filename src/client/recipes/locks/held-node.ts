@@ -91,10 +91,9 @@ export class HeldNode implements Grant {
     return this.#guard.isSafe;
   }
 
-  /** Why it was lost or revoked. Null if it is held, was released, or the client is closing. */
+  /** Why it was lost or revoked. Null if it was released, or is held, also by a closing client. */
   get loss(): string | null {
-    // `isSafe` checks the clock, because the event loop may have been blocked.
-    return this.#guard.isSafe ? null : this.#guard.loss;
+    return this.#guard.loss;
   }
 
   /** The znode's name has a unique id, so no later holder's znode can pass the check. */

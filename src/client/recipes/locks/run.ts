@@ -2,7 +2,7 @@
 
 import { unlessAborted } from '../../../common/io/abort.ts';
 import type { Client } from '../../client.ts';
-import { type CallOptions, limitsOf } from '../../options.ts';
+import { type CallOptions, checkLimits } from '../../options.ts';
 import { within, withOneDeadline } from '../../within.ts';
 import { cleanUp } from '../common/cleanup.ts';
 import { discardIfLost, type Grant, HeldNode } from './held-node.ts';
@@ -25,13 +25,22 @@ export async function runWith<G extends Grant, T>(
   task: (grant: G) => Promise<T> | T,
   options: CallOptions | undefined,
 ): Promise<T> {
-  const limits = limitsOf(options);
-  const deadline = withOneDeadline(zk, options);
+  const { signal, timeoutMs } = checkLimits(options);
+  const limits = { signal, timeoutMs };
+  const deadline = withOneDeadline(zk, limits);
   let grant = await lock.acquire(deadline);
   // Other code has run since `acquire` checked the grant, and may have blocked the event loop.
   while (discardIfLost(zk, grant)) grant = await lock.acquire(deadline);
-  const [outcome] = await Promise.allSettled([runTask({ zk, path: lock.path }, grant, task)]);
-  const loss = grant instanceof HeldNode ? grant.loss : null;
+  let loss: string | null = null;
+  const judged = async (): Promise<T> => {
+    try {
+      return await task(grant);
+    } finally {
+      // Once `runTask` has seen the task return, a closing client ends the session.
+      if (grant instanceof HeldNode) loss = grant.loss;
+    }
+  };
+  const [outcome] = await Promise.allSettled([runTask({ zk, path: lock.path }, grant, judged)]);
   const released = releaseWithin(zk, grant, limits);
   if (loss !== null) {
     // The loss matters more to the caller than a refused release.

@@ -30,13 +30,14 @@ export class LockLostError extends Error {
 export class SessionGuard {
   /** Resolves when the signal has fired or the guard has stopped. */
   readonly ended: Promise<void>;
-  /** Why the signal has fired. Null if it has not, or only because the client is closing. */
-  loss: string | null = null;
   private readonly zk: Client;
   private readonly path: string;
   private readonly sessionId: bigint;
   private readonly controller = new AbortController();
   private readonly endings: (() => void)[];
+  private lostBy: string | null = null;
+  /** Only `close` has fired the signal, so the znode is still held, and can still be lost. */
+  private isClosing = false;
   private stopTimer: () => void = () => {};
   private resolveEnded: () => void = () => {};
 
@@ -60,21 +61,38 @@ export class SessionGuard {
    * does. False once the guard has stopped.
    */
   get isSafe(): boolean {
-    const danger = this.danger();
+    const danger = this.endings.length > 0 ? this.danger() : null;
     if (danger !== null) this.fire(danger);
     return this.endings.length > 0;
   }
 
-  /** Fires the signal, unless it has fired or the guard has stopped. */
+  /**
+   * Why another client may have become the holder, or null. Checks the clock now. The client's
+   * `close` is no loss until the session ends.
+   */
+  get loss(): string | null {
+    if (this.isSafe) return null;
+    const danger = this.isClosing ? this.danger() : null;
+    return this.lostBy ?? (danger === CLOSING ? null : danger);
+  }
+
+  /** Records a loss and fires the signal, unless the guard has stopped or has recorded one. */
   fire(why: string): void {
-    if (this.endings.length === 0) return;
-    this.stop();
-    if (why !== CLOSING) this.loss = why;
+    if (this.endings.length === 0 && !this.isClosing) return;
+    this.end();
+    this.isClosing = why === CLOSING;
+    if (!this.isClosing) this.lostBy = why;
     this.controller.abort(new LockLostError(this.path, why));
   }
 
   /** Stops the guard without firing the signal. */
   stop(): void {
+    if (this.isClosing) this.lostBy = this.loss;
+    this.isClosing = false;
+    this.end();
+  }
+
+  private end(): void {
     this.stopTimer();
     for (const end of this.endings.splice(0)) end();
     this.resolveEnded();
@@ -96,7 +114,7 @@ export class SessionGuard {
 
   private danger(): string | null {
     if (this.zk.sessionId !== this.sessionId) return 'its session has ended';
-    if (this.zk.state === 'closed') return 'the client has closed';
+    if (this.zk.hasEndedSession) return 'the client has closed';
     if (this.leftMs > 0) return this.zk.isClosing ? CLOSING : null;
     return 'no server has confirmed the session for 90% of the session timeout';
   }

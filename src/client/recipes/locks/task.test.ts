@@ -56,6 +56,15 @@ const EVERY: [string, Start][] = [
 ];
 
 const never = () => new Promise<void>(() => {});
+/** Rejects as axios does, with an error that is neither the signal's reason nor an AbortError. */
+const cancelled: Task = ({ ended }) => ended.then(() => Promise.reject(new Error('canceled')));
+const WAITS: Record<string, () => Promise<unknown>> = {
+  'a lock': () => new q.Mutex(zk, '/taken').acquire(),
+  'the turn of a task': () => new q.Mutex(zk, '/taken').run(never),
+  'a lease': () => new q.Semaphore(zk, '/none', 0).acquire(),
+  'a leadership': async () => (await new q.LeaderLatch(zk, '/led').start()).leading(),
+  'a job': () => new q.Queue(zk, '/empty', q.json()).take(),
+};
 const stored = async () => (await other.getData('/value', { as: 'string' })).data;
 
 /** Resolves with the grant when the task has begun. */
@@ -122,6 +131,41 @@ describe.each(EVERY)('a task of a %s', (_, start) => {
     expect([task.mock.calls, reports]).toEqual([[], []]);
   });
 
+  it.each(Object.entries(WAITS))('does not delay close by waiting for %s', async (_, wait) => {
+    await new q.Mutex(other, '/taken').acquire();
+    await new q.LeaderLatch(other, '/led').start();
+    const errors: unknown[] = [];
+    await begin(start, async () => {
+      // The second call begins while the client closes.
+      for (const _ of [1, 2]) await wait().catch((error) => errors.push(error));
+    });
+    await pass(REACTION_MS);
+    const startedAtMs = zk.clock.monotonicMs();
+    await zk.close();
+    expect(zk.clock.monotonicMs() - startedAtMs).toBeLessThan(REACTION_MS);
+    expect([errors, reports]).toEqual([[expect.any(q.ClosedError), expect.any(q.ClosedError)], []]);
+  });
+
+  it('can pass a barrier while the client closes', async () => {
+    const barrier = new q.Barrier(other, '/barrier');
+    await barrier.set();
+    const passed = vi.fn();
+    await begin(start, () => new q.Barrier(zk, '/barrier').wait().then(passed));
+    const closed = zk.close();
+    await expectWaiting(closed);
+    await barrier.remove();
+    await closed;
+    expect([passed.mock.calls.length, reports]).toEqual([1, []]);
+  });
+
+  it.each(['close', 'a loss'])('may throw any error once %s has fired its signal', async (end) => {
+    const uncaught = captureUncaught();
+    const { path } = await begin(start, cancelled);
+    await (end === 'close' ? zk.close() : other.delete(path));
+    await pass(REACTION_MS);
+    expect(uncaught).toEqual([]);
+  });
+
   it('is reported when it has ignored its signal for a session timeout', async () => {
     const { path, ended } = await begin(start, never);
     await pass(2 * zk.sessionTimeoutMs);
@@ -175,6 +219,37 @@ describe.each(Object.entries(LOCKS))('%s.run', (_, lockOf) => {
     expect(await run).toBe(true);
   });
 
+  it.each([
+    ['returns', async () => {}],
+    ['releases its grant', (grant: q.Grant) => grant.release()],
+  ])('rejects if close ends the session before the task %s', async (_, finish) => {
+    const run = lockOf(zk).run(async (grant) => {
+      void zk.close();
+      await pass(CLOSE_TIMEOUT_MS + REACTION_MS);
+      await finish(grant);
+    });
+    await expect(run).rejects.toThrow(q.LockLostError);
+  });
+
+  it('rejects if its znode is deleted while the client closes', async () => {
+    const run = lockOf(zk).run(async ({ path }) => {
+      void zk.close();
+      await other.delete(path);
+      await pass(REACTION_MS);
+    });
+    await expect(run).rejects.toThrow('its znode was deleted');
+  });
+
+  it('keeps the outcome of a task that released its grant before close gave up', async () => {
+    const run = lockOf(zk).run(async (grant) => {
+      void zk.close();
+      await grant.release();
+      await pass(CLOSE_TIMEOUT_MS + REACTION_MS);
+      return 'done';
+    });
+    expect(await run).toBe('done');
+  });
+
   it('rejects a waiter of the closing client, without running its task', async () => {
     await begin(
       async (client, task) => void lockOf(client).run(task),
@@ -213,6 +288,14 @@ describe.each(Object.entries(IN_BACKGROUND))('a %s', (_, start) => {
     const uncaught = captureUncaught();
     await start(zk, throwing(error));
     await soon(() => uncaught).toEqual([error]);
+  });
+
+  it('reports an error after its signal has fired, unless it is the abort itself', async () => {
+    const task = vi.fn<Task>(({ ended, signal }) => ended.then(() => signal.throwIfAborted()));
+    await other.delete((await begin(start, task.mockImplementationOnce(cancelled))).path);
+    await soon(() => task.mock.calls).toHaveLength(2);
+    await zk.close();
+    expect(reports).toEqual([expect.stringMatching(/^QUOLL_TASK_FAILED \/work.*: canceled$/)]);
   });
 
   it('gives onError an Error, and pauses before the next attempt', async () => {

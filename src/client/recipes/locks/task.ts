@@ -57,9 +57,16 @@ export async function runInBackground<H extends Holding>(
     if (isAbortOf(holding.signal, error)) return true;
     if (owner.zk.isClosing && error instanceof ClosedError) return true;
     if (owner.onError !== undefined) tell(owner, error);
-    else if (isInterruption(error)) {
-      const problem = `${owner.path}: the task was interrupted by ${error}; rejoining`;
-      warnOf(owner.zk, 'QUOLL_RETRYING', problem, `task ${owner.path} ${errorOf(error).name}`);
+    else if (holding.signal.aborted) {
+      // Each library has its own error for a cancellation, so none can be taken for a bug.
+      warnOfTask(
+        owner,
+        'QUOLL_TASK_FAILED',
+        `failed after its signal fired: ${errorOf(error)}`,
+        error,
+      );
+    } else if (isInterruption(error)) {
+      warnOfTask(owner, 'QUOLL_RETRYING', `was interrupted by ${error}; rejoining`, error);
     } else {
       queueMicrotask(() => {
         throw error;
@@ -67,6 +74,10 @@ export async function runInBackground<H extends Holding>(
     }
     return false;
   }
+}
+
+function warnOfTask({ zk, path }: TaskOwner, code: string, what: string, error: unknown): void {
+  warnOf(zk, code, `${path}: the task ${what}`, `${code} ${path} ${errorOf(error).name}`);
 }
 
 /** Calls `onError`. An error that it throws is uncaught, and leaves the recipe intact. */

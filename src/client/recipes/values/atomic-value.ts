@@ -11,6 +11,7 @@ import {
   unless,
   type ZooKeeperError,
 } from '../../errors.ts';
+import { checkLimits } from '../../options.ts';
 import type { CallOptions } from '../../session-driver.ts';
 import { withOneDeadline } from '../../within.ts';
 import {
@@ -71,7 +72,7 @@ export class AtomicValue<T> {
   }
 
   async get(options?: CallOptions): Promise<Versioned<T>> {
-    const { value: data, version } = await this.stored(options);
+    const { value: data, version } = await this.stored(checkLimits(options));
     return { value: this.decode(data), version };
   }
 
