@@ -1,3 +1,4 @@
+import { commandText } from '../common/base/command-text.ts';
 import { ANY_VERSION } from '../common/base/znode-version.ts';
 import type {
   ApiFailure,
@@ -121,9 +122,9 @@ export async function write(
   body?: Record<string, unknown>,
 ): Promise<string[]> {
   if ((body?.version ?? query.version) === ANY_VERSION) {
-    const command = route === 'acl' ? 'acl --set' : method === 'DELETE' ? 'rm' : 'edit';
+    const command = route === 'acl' ? ['acl', '--set'] : method === 'DELETE' ? 'rm' : 'edit';
     throw new Error(
-      `Nothing was changed, because the console cannot detect another client's change at version -1. Use "quoll ${command}" for this change.`,
+      `Nothing was changed, because the console cannot detect another client's change at version -1. Use "${commandText`quoll ${command}`}" for this change.`,
     );
   }
   const response = await request(route, query, {

@@ -1,4 +1,5 @@
 import type { Command } from 'commander';
+import { commandText } from '../../common/base/command-text.ts';
 import { bytesText } from '../../common/base/format.ts';
 import { printable } from '../../common/base/printable.ts';
 import type { Archive } from '../../server/archive/archive.ts';
@@ -81,7 +82,7 @@ async function runRemove(
     withProgress((onProgress) =>
       withArchive(url, options, { onProgress, terminal }, async (archive) => {
         const history = archive.choose(options.history);
-        const rerun = `run the same command again with --history ${lastingId(history)}`;
+        const rerun = `run the same command again with ${commandText`--history ${lastingId(history)}`}`;
         if (!archive.isExtended(history, archive.listedMs))
           begin(`history ${history.id} may be partly removed; to finish, ${rerun}`);
         const removed = await removeHistory(archive, history, archive.listedMs, onProgress, warn);

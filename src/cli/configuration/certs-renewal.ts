@@ -2,7 +2,7 @@ import { X509Certificate } from 'node:crypto';
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { attempt } from '../../common/base/attempt.ts';
-import { shellWord } from '../../common/base/shell-word.ts';
+import { commandText } from '../../common/base/command-text.ts';
 import { decodeConfiguration } from '../../common/base/text-file.ts';
 import { expiryOf } from '../../server/security/tls/key-store.ts';
 import { matchesHost } from '../../server/security/tls/names.ts';
@@ -61,7 +61,7 @@ export function skippedByRenewal(dir: string, renewed: ReadonlySet<string>): str
     const certificate = readCertificate(path);
     const hosts = certificate === null ? [] : alternativeHosts(certificate);
     const fix = name.startsWith('client-')
-      ? `add --client ${shellWord(name.slice('client-'.length))}`
+      ? `add ${commandText`--client ${name.slice('client-'.length)}`}`
       : 'list all servers with --host, in their original order';
     const owner = hosts.length > 0 ? ` (${hosts.join(',')})` : '';
     return `${path}${owner} was not renewed, and ${expiryText(certificate)}; to renew it, ${fix}`;

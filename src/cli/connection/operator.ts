@@ -1,5 +1,6 @@
 import { createInterface } from 'node:readline';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { commandText } from '../../common/base/command-text.ts';
 import { errorOf } from '../../common/base/error-of.ts';
 import { parseBoundedJson } from '../../common/base/json-size.ts';
 import { printable } from '../../common/base/printable.ts';
@@ -62,7 +63,9 @@ export class OperatorClient {
     const request = encodeOperatorRequest(JSON.stringify({ ...command, credentials }));
     const timeoutMs = COMPARING.includes(command.command) ? COMPARING_MS_MAX : undefined;
     const check = OUTCOME_CHECKS[command.command];
-    const doubt = check ? `. It may have carried out the request; check with "quoll ${check}"` : '';
+    const doubt = check
+      ? `. It may have carried out the request; check with "${commandText`quoll ${check}`}"`
+      : '';
     const text = await askWord(network, parseServer(server), request, timeoutMs).catch(
       (error: unknown) => {
         // The errors of connecting have a code, and a timeout has none.

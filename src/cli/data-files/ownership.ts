@@ -16,8 +16,8 @@ import {
 import { dirname, join, resolve } from 'node:path';
 import type { Command } from 'commander';
 import { attempt } from '../../common/base/attempt.ts';
+import { commandText } from '../../common/base/command-text.ts';
 import { errorOf } from '../../common/base/error-of.ts';
-import { shellWord } from '../../common/base/shell-word.ts';
 import { NodeDisk } from '../../common/io/node/disk.ts';
 import { loadProcessConfig } from '../configuration/load-config.ts';
 import { printWarning, type Terminal } from '../terminal.ts';
@@ -55,7 +55,7 @@ export async function keepOwnership(command: Command, terminal: Terminal): Promi
     (path) => (isRerun && path === join(into, 'quoll')) || !(isRoots(into) && isRoots(path)),
   );
   const warn = (path: string, what: string): void => {
-    const fix = `if the server runs as another user, run "chown -R USER ${shellWord(path)}"`;
+    const fix = `if the server runs as another user, run "${commandText`chown -R USER ${path}`}"`;
     printWarning(terminal, `${what}; ${fix}`);
   };
   // A failure here must not replace the command's own result.

@@ -1,8 +1,8 @@
 import { existsSync, statSync } from 'node:fs';
 import { isIP } from 'node:net';
 import type { Command } from 'commander';
+import { commandText } from '../../common/base/command-text.ts';
 import { addressText } from '../../common/base/format.ts';
-import { shellWord } from '../../common/base/shell-word.ts';
 import type { Peer } from '../../common/io/network.ts';
 import type { LoadedConfig } from '../../server/config/load.ts';
 import type { ServerConfig } from '../../server/config/server-config.ts';
@@ -61,7 +61,7 @@ async function setListedServers(
   if (config === null || existsSync(`${config.dataDir}/myid`)) throw error;
   if (command.name() !== 'status') {
     if (!isKnownMissing(`${config.dataDir}/myid`)) throw error;
-    const advice = adviceIfDeleted(`quoll status --config ${shellWord(file)}`);
+    const advice = adviceIfDeleted(commandText`quoll status --config ${file}`);
     throw new InvocationError(`${error.message}. ${advice}`);
   }
   const usesTls = await setTlsDefaults(command, config, undefined);

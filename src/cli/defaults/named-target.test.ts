@@ -232,6 +232,8 @@ it.each([
   ['status --server b:1', 'recover DIR --into NEW', 'recover DIR --into NEW'],
   ['status --server b:1', 'archive remove URL --history ID', 'archive remove URL --history ID'],
   ['cp /a b:1/a --server a:1', 'undo --release /a', 'undo --release /a --server b:1 FILE'],
+  ['status --server b:1', "rm '/a --server '\\\"", "rm '/a --server '\\\" --server b:1 FILE"],
+  ['check', "rm '/a --into DATADIR b'", "rm '/a --into DATADIR b' FILE"],
   ['explain --server b:1', 'recover', 'recover --server b:1 FILE'],
   ['recover --data-dir /b', 'resolve', 'resolve --data-dir /b FILE'],
   ['restore /b', 'archive list', 'archive list URL'],

@@ -1,6 +1,5 @@
 import type { Command } from 'commander';
-import { printable } from '../../common/base/printable.ts';
-import { shellWord } from '../../common/base/shell-word.ts';
+import { commandText } from '../../common/base/command-text.ts';
 import type { Terminal } from '../terminal.ts';
 import { definesDataDir, fullName, hasOption, leafCommands, type Overrides } from './options.ts';
 import { OPERANDS } from './sources.ts';
@@ -17,7 +16,9 @@ const PLACEHOLDERS = { file: 'ZOO.CFG', dataDir: 'DIR', archive: 'URL' } as cons
 /** A command that says where it acts. */
 const TARGETED = / --(server|data-dir|into)\b/;
 /** A command in quotes, which may have been wrapped over several lines. */
-const QUOTED = /(["`])quoll\s+([^"`]+)\1/g;
+const QUOTED = /(["`])quoll\s+((?:\\.|[^"`\\])+)\1/g;
+/** What `commandText` has quoted. It may be the name of a znode, whatever it looks like. */
+const VALUES = /\\.|'[^']*'/g;
 /** The part of `quoll explain` that is searched for in logs, and so must stay as it is. */
 const LOG_MESSAGES = /(^Log messages:\n(?:.+\n)*)/m;
 /** The line under a finding of `quoll status`. */
@@ -54,10 +55,14 @@ export class SuggestedCommandRewriter {
     const { config, json, overrides } = this.running?.opts() ?? {};
     if (overrides === undefined || json) return text;
     const complete = (words: string): string => {
-      const line = words.replace(/\s*\n\s*/g, ' ');
+      const values = words.match(VALUES) ?? [];
+      const line = words.replace(VALUES, '\0').replace(/\s*\n\s*/g, ' ');
       const command = this.commands.find((one) => `${line} `.startsWith(`${fullName(one)} `));
-      if (command === undefined || line.includes('--config')) return words;
-      return withTarget(line, command, config, overrides);
+      if (command === undefined || line.includes(' --config')) return words;
+      return withTarget(line, command, config, overrides).replaceAll(
+        '\0',
+        () => values.shift() ?? '',
+      );
     };
     const completeAll = (part: string): string =>
       part
@@ -95,5 +100,5 @@ function withTarget(
 }
 
 function option(flag: string, value: string | undefined): string {
-  return value ? ` ${flag} ${printable(shellWord(value))}` : '';
+  return value ? commandText` ${flag} ${value}` : '';
 }

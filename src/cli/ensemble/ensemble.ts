@@ -1,3 +1,4 @@
+import { commandText } from '../../common/base/command-text.ts';
 import { CA_DAYS, createCertificates } from '../configuration/certs.ts';
 import { ExitCode } from '../exit-code.ts';
 import { reportingPartialEffect } from '../partial-effect.ts';
@@ -144,8 +145,8 @@ class LocalEnsembleRunner {
     const where = paint(terminal.outColours, 'green', connectString);
     const who = servers.length === 1 ? 'One server serves' : `${servers.length} servers serve`;
     terminal.out(`${who} ${where}. Press Ctrl-C to stop.\n`);
-    const tls = certsDir ? ` -client-configuration ${certsDir}/client-admin.properties` : '';
-    terminal.out(`Connect: zkCli.sh -server ${connectString}${tls}\n`);
+    const tls = certsDir ? ['-client-configuration', `${certsDir}/client-admin.properties`] : [];
+    terminal.out(`Connect: ${commandText`zkCli.sh -server ${connectString} ${tls}`}\n`);
     if (certsDir) terminal.out(`Other clients need ca.pem and client-admin.pem from ${certsDir}\n`);
     const pids = [...this.running].map(([id, { pid }]) => `server.${id} ${pid}`);
     terminal.err(`Process ids: ${pids.join(', ')}\n`);
@@ -162,7 +163,7 @@ class LocalEnsembleRunner {
     const clean = this.isStopping && code === ExitCode.ok;
     if (!clean) {
       const how = code === null ? 'was killed' : `exited with code ${code}`;
-      const cure = `restart it with: quoll serve ${server.configFile}`;
+      const cure = `restart it with: ${commandText`quoll serve ${server.configFile}`}`;
       printFailure(terminal, `server.${server.id} ${how}${this.isComplete ? `; ${cure}` : ''}`);
       if (this.isStopping || !this.isComplete) this.code ||= code || ExitCode.unexpected;
       if (!this.isComplete && !this.isStopping) this.stop();

@@ -1,6 +1,6 @@
 import { join } from 'node:path';
+import { commandText } from '../../common/base/command-text.ts';
 import { printable } from '../../common/base/printable.ts';
-import { shellWord } from '../../common/base/shell-word.ts';
 import {
   type ArchiveComparison,
   type ArchiveLead,
@@ -25,7 +25,7 @@ export function namedArchive({ location, keyFile: file }: ArchiveReport): NamedA
 
 /** One line about the archive, for the report of `quoll recover`. */
 export function archiveText(comparison: ArchiveComparison, archive: NamedArchive): string {
-  return `${printable(describe(comparison, `"quoll archive list ${argumentsOf(archive)}"`))}\n`;
+  return `${printable(describe(comparison, `"${commandText`quoll archive list ${argumentsOf(archive)}`}"`))}\n`;
 }
 
 function describe(comparison: ArchiveComparison, list: string): string {
@@ -49,36 +49,37 @@ export function archiveFields(comparison: ArchiveComparison): object {
   return { state, history, writes, zxid: zxidText(zxid), time: new Date(timeMs).toISOString() };
 }
 
-/** Without `--into` or `--dry-run`. */
-export function restoreCommand(lead: ArchiveLead, archive: NamedArchive): string {
+export function restoreCommand(
+  lead: ArchiveLead,
+  archive: NamedArchive,
+  options: readonly string[],
+): string {
   const until = lead.endsEarly ? ['--until', zxidText(lead.zxid)] : [];
-  return `quoll restore ${argumentsOf(archive, ['--history', lead.history, ...until])}`;
+  return commandText`quoll restore ${argumentsOf(archive)} --history ${lead.history} ${until} ${options}`;
 }
 
 /** The survivor's data is renamed, and only after the archive has proved to be readable. */
 export function restoreSteps(lead: ArchiveLead, report: ArchiveReport): string {
-  const restore = restoreCommand(lead, namedArchive(report));
+  const restore = (...options: string[]): string =>
+    restoreCommand(lead, namedArchive(report), options);
   const moves = [...new Set([report.dataDir, report.dataLogDir])].map((directory) => {
     const own = join(directory, 'quoll');
-    return `"mv ${shellWord(own)} ${shellWord(`${own}-${lead.history}`)}"`;
+    return `"${commandText`mv ${own} ${`${own}-${lead.history}`}`}"`;
   });
   const lines = [
     'To restore the archive instead, which ends all client sessions:',
-    `  1. On this server, verify it: "${restore} --dry-run"`,
+    `  1. On this server, verify it: "${restore('--dry-run')}"`,
     '  2. Stop all servers.',
     `  3. On each server that has data, keep that data under another name: ${moves.join(' and ')}`,
-    `  4. On this server: "${restore} --into ${shellWord(report.dataDir)}"`,
+    `  4. On this server: "${restore('--into', report.dataDir)}"`,
     '  5. Start all voters.',
   ];
   return lines.map((line) => `${printable(line)}\n`).join('');
 }
 
-function argumentsOf(
-  { url, endpoint, region, pathStyle, keyFile }: NamedArchive,
-  more: readonly string[] = [],
-): string {
+function argumentsOf({ url, endpoint, region, pathStyle, keyFile }: NamedArchive): string[] {
   const options = { '--endpoint': endpoint, '--region': region, '--key-file': keyFile };
   const words = Object.entries(options).flatMap(([flag, value]) => (value ? [flag, value] : []));
   if (pathStyle === false) words.push('--no-path-style');
-  return [url, ...words, ...more].map(shellWord).join(' ');
+  return [url, ...words];
 }

@@ -1,5 +1,6 @@
 import { existsSync } from 'node:fs';
 import { hexOf } from '../../common/base/bytes.ts';
+import { commandText } from '../../common/base/command-text.ts';
 import { bytesText } from '../../common/base/format.ts';
 import { isDiskError } from '../../common/io/disk.ts';
 import { silentLogger } from '../../common/io/logger.ts';
@@ -67,7 +68,7 @@ export async function runCheck(
 function noLogAdvice(dataDir: string): string {
   return (
     `nothing truncated: there is no log in ${dataDir}. If the server has a dataLogDir, pass it with ` +
-    `--data-log-dir; if the log is lost, confirm with --data-log-dir ${dataDir}`
+    `--data-log-dir; if the log is lost, confirm with ${commandText`--data-log-dir ${dataDir}`}`
   );
 }
 

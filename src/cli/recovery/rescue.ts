@@ -1,5 +1,4 @@
 import { printable } from '../../common/base/printable.ts';
-import { shellWord } from '../../common/base/shell-word.ts';
 import { archiveRefusal, compareArchive, failedComparison } from '../../server/archive/compare.ts';
 import { loadPeerNotes } from '../../server/cluster/admission/peer-notes.ts';
 import type { ReplicaPosition, SurvivingLog } from '../../server/cluster/lineage/position.ts';
@@ -101,8 +100,8 @@ async function checkArchive(
   const refusal = archiveRefusal(comparison);
   if (refusal === null || acceptLoss) return;
   if (comparison.state === 'ahead') {
-    const command = `${restoreCommand(comparison, archive)} --into ${shellWord(into)}`;
-    print(`To restore the archive instead, run "${printable(command)}".\n`);
+    const command = restoreCommand(comparison, archive, ['--into', into]);
+    print(`To restore the archive instead, run "${command}".\n`);
   }
   throw new CommandError(`not recovered: ${refusal}`);
 }

@@ -27,7 +27,7 @@ it('names an address that a client can use when all are served', () => {
 });
 
 it('puts IPv6 addresses in brackets', () => {
-  expect(printed({ address: '::1' })).toContain('-server [::1]:2181\n');
+  expect(printed({ address: '::1' })).toContain("-server '[::1]:2181'\n");
 });
 
 it('advises the plaintext port beside a TLS port', () => {

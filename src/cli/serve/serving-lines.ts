@@ -2,8 +2,8 @@
 
 import { resolve } from 'node:path';
 import { VERSION } from '../../common/base/build.ts';
+import { commandText } from '../../common/base/command-text.ts';
 import { bracketed } from '../../common/base/format.ts';
-import { shellWord } from '../../common/base/shell-word.ts';
 import { isLoopbackHost, isWildcardHost } from '../../common/protocol/server-line.ts';
 import type { RunningServer } from '../../entry/server.ts';
 import type { ServerConfig } from '../../server/config/server-config.ts';
@@ -27,7 +27,7 @@ export function servingLines(
   const command =
     port === securePort
       ? tlsCommand(config, settings, isEverywhere ? `${publicHost(config)}:${port}` : target)
-      : `zkCli.sh -server ${target}`;
+      : commandText`zkCli.sh -server ${target}`;
   return (
     `Quoll ${VERSION} serves ${paint(colours, 'green', where)}, data in ${config.dataDir}. ` +
     `${tls}Connect: ${command}\n${consoleLine(config, httpUrl)}`
@@ -38,10 +38,10 @@ function tlsCommand({ clientTls }: ServerConfig, settings: Settings, target: str
   const source = settings.sourceOf('dataDir');
   const needed = [...settings.all()].filter(({ name }) => CONNECTION_KEYS.test(name));
   if (source.kind === 'file' && needed.every((one) => one.source.kind === 'file'))
-    return `quoll shell --config ${shellWord(resolve(source.path))}`;
+    return commandText`quoll shell --config ${resolve(source.path)}`;
   return clientTls?.clientAuth === 'need'
-    ? `quoll shell --server ${target} --tls-ca CA.pem --tls-cert CLIENT.pem`
-    : `quoll shell --server ${target} --tls-ca CA.pem`;
+    ? commandText`quoll shell --server ${target} --tls-ca CA.pem --tls-cert CLIENT.pem`
+    : commandText`quoll shell --server ${target} --tls-ca CA.pem`;
 }
 
 function consoleLine(config: ServerConfig, url: string | null | undefined): string {

@@ -1,3 +1,4 @@
+import { commandText } from '../../common/base/command-text.ts';
 import { printable } from '../../common/base/printable.ts';
 import type { HealthFinding } from '../../server/admin/health/finding.ts';
 import { paint } from '../terminal.ts';
@@ -20,7 +21,7 @@ function groupText(group: Group, colours: boolean): string {
   const lines = groupsOf(group, ({ message }) => message.replace(SUBJECT, '')).map(
     (equal) => `${label}: ${printable(sharedMessage(equal))}\n`,
   );
-  return `${lines.join('')}  ${printable(advice)}\n  More: quoll explain ${printable(reason)}\n`;
+  return `${lines.join('')}  ${printable(advice)}\n  More: ${commandText`quoll explain ${reason}`}\n`;
 }
 
 function sharedMessage(equal: Group): string {

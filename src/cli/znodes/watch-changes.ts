@@ -2,6 +2,7 @@ import { InvalidArgumentError } from 'commander';
 import type { ZnodeChange } from '../../client/changes/types.ts';
 import type { Client } from '../../client/client.ts';
 import { PositionError } from '../../client/errors.ts';
+import { commandText } from '../../common/base/command-text.ts';
 import { printable } from '../../common/base/printable.ts';
 import { NO_CHECK, parsePosition } from '../../common/protocol/changes.ts';
 import { CommandError } from '../exit-code.ts';
@@ -65,7 +66,10 @@ async function printChanges(
       position = changes.position ?? position;
     }
     throw (
-      session.closeReason ?? new CommandError(`the session expired; resume with --from ${position}`)
+      session.closeReason ??
+      new CommandError(
+        `the session expired; resume with ${commandText`--from ${position ?? 'POSITION'}`}`,
+      )
     );
   };
   // A zxid without a checksum reaches back before the connection only with local access.

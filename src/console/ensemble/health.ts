@@ -1,3 +1,4 @@
+import { commandText } from '../../common/base/command-text.ts';
 import type { ApiEnsemble, ApiMember, ApiStatus } from '../../server/admin/http/api-types.ts';
 import type { Tone } from '../ui/parts.tsx';
 
@@ -41,7 +42,7 @@ export function adviceWithoutServer(last: ApiEnsemble | null): string {
     clientAddress === null || /^(0\.0\.0\.0|\[::\]):/.test(clientAddress) ? [] : clientAddress,
   );
   const server = addresses.join(',') || 'HOST:PORT';
-  return `The other servers may still be serving: open the console of one of them, or run "quoll status --server ${server}". ${check}`;
+  return `The other servers may still be serving: open the console of one of them, or run "${commandText`quoll status --server ${server}`}". ${check}`;
 }
 
 const STATUS_TONES = { healthy: 'good', degraded: 'warning', unavailable: 'bad' } as const;

@@ -1,4 +1,4 @@
-import { shellWord } from '../../common/base/shell-word.ts';
+import { commandText } from '../../common/base/command-text.ts';
 import type { StoragePaths } from './files.ts';
 
 /** Advice that gives up a copy of the data begins with this. The command writes nothing. */
@@ -7,8 +7,8 @@ export const COMPARE_COPIES =
 
 /** A corrupt log cannot be restored, so `COMPARE_COPIES` does not apply to it. */
 export function compareWithBackup({ dataDir, dataLogDir }: StoragePaths): string {
-  const flag = dataLogDir === dataDir ? '' : ` --data-log-dir ${shellWord(dataLogDir)}`;
-  return `compare the last transaction of "quoll log ${shellWord(dataDir)}${flag}" with that of your backup or archive, which "quoll restore SOURCE --dry-run" prints. If that is later, ${MOVE_AWAY}, then restore`;
+  const flag = dataLogDir === dataDir ? [] : ['--data-log-dir', dataLogDir];
+  return `compare the last transaction of "${commandText`quoll log ${dataDir} ${flag}`}" with that of your backup or archive, which "quoll restore SOURCE --dry-run" prints. If that is later, ${MOVE_AWAY}, then restore`;
 }
 
 /** Never onto another directory, and never deleted. */
@@ -21,7 +21,7 @@ export function lostSuperblockAdvice({ own, logParent, dataDir }: StoragePaths):
   return (
     'If the disk of dataDir is not mounted, mount it. Do not put back older superblock files. ' +
     `If the data is lost, move ${directories} away, and keep the files. A member of an ensemble then fetches the data ` +
-    `from its peers when it starts. For a standalone server, run "quoll restore FILE --into ${shellWord(dataDir)}" ` +
+    `from its peers when it starts. For a standalone server, run "${commandText`quoll restore FILE --into ${dataDir}`}" ` +
     'with its archive, a backup file or its newest snapshot, whichever shows the highest zxid with --dry-run.'
   );
 }

@@ -1,3 +1,4 @@
+import { commandText } from '../../../common/base/command-text.ts';
 import { Quorums } from '../../../core/paxos/quorum.ts';
 import { RUN_STATUS } from '../../port/service/reasons/elections.ts';
 import { codesWhere } from '../../port/service/reasons.ts';
@@ -32,7 +33,7 @@ export function lateRollbackAdvice({ members }: EnsemblePoll): string | null {
   if (emptied === undefined || all('rolled-back').length === 0) return null;
   return (
     chooseAmong(copies.map(({ id, detail }) => `DATADIR/quoll/${detail} on server ${id}`)) +
-    `${aim}, stop all servers, and run "quoll recover DATADIR/quoll/${emptied.detail} --into NEW" on server ${emptied.id}. ` +
+    `${aim}, stop all servers, and run "${commandText`quoll recover DATADIR/quoll/${emptied.detail ?? 'NAME'} --into NEW`}" on server ${emptied.id}. ` +
     `On every server, ${MOVE_AWAY}: it may have writes from after the rollback. ` +
     `Then move NEW/quoll into the dataDir of server ${emptied.id}, and start all servers.`
   );

@@ -1,3 +1,4 @@
+import { commandText } from '../../../common/base/command-text.ts';
 import { errorOf } from '../../../common/base/error-of.ts';
 import type { Clock } from '../../../common/io/clock.ts';
 import { withResolvers } from '../../../common/io/resolvers.ts';
@@ -216,7 +217,7 @@ export class EnsembleBootstrap {
       if (this.rounds % LOG_EVERY_ROUNDS === 0) this.log('warn', { servers }, message);
     }
     if (reason === 'admission') {
-      const advice = `if this lasts, check myid and that the other voters have a leader, then run "quoll replace ${server}"`;
+      const advice = `if this lasts, check myid and that the other voters have a leader, then run "${commandText`quoll replace ${server}`}"`;
       const message = 'empty data directory: waiting for the leader to admit this server';
       this.log('warn', { server, advice }, message);
     }

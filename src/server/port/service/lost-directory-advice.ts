@@ -1,5 +1,7 @@
 /** The advice for `data-directory-lost`. Each step comes before any that would make it too late. */
 
+import { commandText } from '../../../common/base/command-text.ts';
+
 export const STOP_NOTHING =
   'Do not stop or restart any server: its memory may hold the only copy of the data.';
 /**
@@ -21,15 +23,15 @@ export function adviceToSave(step: string): string {
   return `${STOP_NOTHING} ${MOUNT} Otherwise ${step}. Do that on each affected voter, then run "quoll status" until each names a saved file and its zxid.`;
 }
 
-/** Afterwards. `dataDir` is quoted for a shell, and `serverId` is null on a standalone server. */
+/** Afterwards. `serverId` is null on a standalone server. */
 export function adviceToRestore(dataDir: string, serverId: number | null): string {
-  const restore = `move the directory quoll out of dataDir and dataLogDir, run "quoll restore FILE --into ${dataDir}"`;
+  const restore = `move the directory quoll out of dataDir and dataLogDir, run "${commandText`quoll restore FILE --into ${dataDir}`}"`;
   if (serverId === null)
     return `${MOUNT} Otherwise copy the saved file out of dataDir. Only then stop the server, ${restore} with the copy as FILE, and start it.`;
   return (
     `${MOUNT} ${REPLACE} If none serves, stop nothing until each affected voter names a saved file, and copy those files out of dataDir. ` +
     `FILE is the copy with the highest zxid, or the data of an unaffected voter if "quoll restore DIR --dry-run" shows a higher one. ` +
-    `Then stop all servers. On each voter, ${restore}, and write its id again (here: "echo ${serverId} > ${dataDir}/myid"). Then start all servers.`
+    `Then stop all servers. On each voter, ${restore}, and write its id again (here: "${commandText`echo ${serverId} > ${dataDir}/myid`}"). Then start all servers.`
   );
 }
 

@@ -1,4 +1,4 @@
-import { shellWord } from '../../../common/base/shell-word.ts';
+import { commandText } from '../../../common/base/command-text.ts';
 import { DiskError } from '../../../common/io/disk.ts';
 import { zxidText } from '../../datadir/zookeeper/format.ts';
 import {
@@ -55,7 +55,7 @@ export class LastSnapshotSaver {
       return { code, detail: 'its data is not saved yet', advice: adviceToSave(this.nextStep) };
     const { dataDir, snapshots } = this.paths;
     const detail = `its data at zxid ${zxidText(saved.zxid)} is saved in ${snapshots}/${saved.name}`;
-    const advice = adviceToRestore(shellWord(dataDir), serverId);
+    const advice = adviceToRestore(dataDir, serverId);
     if (file.fallback === null) return { code, detail, advice };
     return {
       code,
@@ -132,7 +132,7 @@ export class LastSnapshotSaver {
     const create =
       userId === undefined
         ? `create the directory ${paths.snapshots}`
-        : `run "install -d -m 700 -o ${userId} ${directories.map(shellWord).join(' ')}"`;
+        : `run "${commandText`install -d -m 700 -o ${userId} ${directories}`}"`;
     const clear = place === 'occupied' ? `move ${paths.own}, which has other files, away and ` : '';
     const where = fallback?.isInContainer ? 'in its container' : 'on its machine';
     return `${clear}${create} ${where}, so that it saves its data there`;

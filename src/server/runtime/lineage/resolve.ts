@@ -1,3 +1,4 @@
+import { commandText } from '../../../common/base/command-text.ts';
 import type { OperatorFields } from '../../admin/operator-actions.ts';
 import type { EnsembleConflict } from '../../admin/status.ts';
 import { hasQuorum } from '../../cluster/lineage/relatives.ts';
@@ -77,6 +78,6 @@ function refusalOf(lineage: LineageDriver, conflict: EnsembleConflict, keep: Kee
     return 'this ensemble was not made from the other one; correct DNS or the server lines of that one';
   const stranger = rivals.find(({ isNamed, hasCalled }) => !isNamed || !hasCalled);
   if (keepsOwn && stranger !== undefined)
-    return `the ensemble at ${stranger.text} does not list this one by name, so it keeps its data; correct DNS or the server lines, or give it up with "quoll resolve --keep ${side === 'sibling' ? 'other' : side}" on one of its servers`;
+    return `the ensemble at ${stranger.text} does not list this one by name, so it keeps its data; correct DNS or the server lines, or give it up with "${commandText`quoll resolve --keep ${side === 'sibling' ? 'other' : side}`}" on one of its servers`;
   return null;
 }

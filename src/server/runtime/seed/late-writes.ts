@@ -1,3 +1,4 @@
+import { commandText } from '../../../common/base/command-text.ts';
 import { errorOf } from '../../../common/base/error-of.ts';
 import type { Disk } from '../../../common/io/disk.ts';
 import { startTask } from '../../../common/io/scheduler.ts';
@@ -60,7 +61,7 @@ export class LateZooKeeperWriteDetector {
     this.appendDetector = new LogAppendDetector(io.disk, this.directory, end);
     this.advice =
       'Stop all ZooKeeper servers. List the writes that Quoll lacks with ' +
-      `"quoll log ${this.directory} --since ${zxidText(end.zxid + 1)} --data", ` +
+      `"${commandText`quoll log ${this.directory} --since ${zxidText(end.zxid + 1)} --data`}", ` +
       `then remove ${pathsOf(dataDir).own}/${MARKER} to continue without them`;
   }
 

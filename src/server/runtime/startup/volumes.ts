@@ -1,5 +1,5 @@
 /** Finds data that a container would lose when it is removed, or would overlook when it starts. */
-import { shellWord } from '../../../common/base/shell-word.ts';
+import { commandText } from '../../../common/base/command-text.ts';
 import type { ContainerMounts } from '../../../common/io/mounts.ts';
 import type { ServerConfig } from '../../config/server-config.ts';
 import { unusable } from '../../datadir/unusable.ts';
@@ -182,8 +182,8 @@ function preservingSteps(directories: readonly string[], { dataDir }: Directorie
   const commands = [
     'docker stop CONTAINER',
     // Podman copies a volume correctly only into a directory that exists.
-    `mkdir NEW ${directories.map(copyOf).join(' ')}`,
-    ...directories.map((one) => `docker cp CONTAINER:${shellWord(one)}/. ${copyOf(one)}`),
+    commandText`mkdir NEW ${directories.map(copyOf)}`,
+    ...directories.map((one) => commandText`docker cp CONTAINER:${one}/. ${copyOf(one)}`),
     'sudo chown -R UID NEW',
   ];
   const mounts = directories.map((one) => `${copyOf(one)} at ${one}`).join(' and ');

@@ -1,4 +1,4 @@
-import { shellWord } from '../../../common/base/shell-word.ts';
+import { commandText } from '../../../common/base/command-text.ts';
 import { utf8Decode } from '../../../common/base/utf8.ts';
 import { type Disk, isDiskError, unlessDiskError } from '../../../common/io/disk.ts';
 import type { Logger } from '../../../common/io/logger.ts';
@@ -93,7 +93,7 @@ export async function missingLogAdvice(disk: Disk, paths: StoragePaths): Promise
 export function missingMemberLogAdvice(paths: StoragePaths): string {
   return (
     `${findLogAdvice(paths)} Only if a majority of the voters has permanently lost its logs, ` +
-    `start all servers, and run "quoll recover --data-dir ${shellWord(paths.dataDir)}" on one. ` +
+    `start all servers, and run "${commandText`quoll recover --data-dir ${paths.dataDir}`}" on one. ` +
     `Without any log, it uses the newest snapshot. ${SNAPSHOT_LOSS}`
   );
 }
@@ -109,8 +109,8 @@ function findLogAdvice({ dataDir, dataLogDir }: StoragePaths): string {
 
 /** The command that truncates this log at its corruption. */
 export function acceptLossCommand({ dataDir, dataLogDir }: StoragePaths): string {
-  const flag = dataLogDir === dataDir ? '' : ` --data-log-dir ${shellWord(dataLogDir)}`;
-  return `quoll check --accept-loss ${shellWord(dataDir)}${flag}`;
+  const flag = dataLogDir === dataDir ? [] : ['--data-log-dir', dataLogDir];
+  return commandText`quoll check --accept-loss ${dataDir} ${flag}`;
 }
 
 /** Empty if the file is unreadable: a bad sector there must not prevent a start. */

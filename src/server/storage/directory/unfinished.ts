@@ -1,3 +1,4 @@
+import { commandText } from '../../../common/base/command-text.ts';
 import type { Disk } from '../../../common/io/disk.ts';
 import { StorageError } from '../errors.ts';
 import { listIfThere, pathsOf, removeIfThere } from '../files.ts';
@@ -41,7 +42,7 @@ export async function refuseUnfinished(disk: Disk, dataDir: string): Promise<voi
 
 export function unfinishedError(dataDir: string, command: string): StorageError {
   // The marker of `quoll recover` has the word `rescue`.
-  const what = `"quoll ${command.replace('rescue', 'recover')}" did not finish writing this directory`;
+  const what = `"${commandText`quoll ${command.replace('rescue', 'recover')}`}" did not finish writing this directory`;
   const advice = `Run it again, into this directory or another one. ${startEmptyAdvice(dataDir)}`;
   return new StorageError('foreign', dataDir, -1, -1, what, advice);
 }

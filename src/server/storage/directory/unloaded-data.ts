@@ -1,3 +1,4 @@
+import { commandText } from '../../../common/base/command-text.ts';
 import { propertyLine } from '../../../common/base/properties.ts';
 import { lostSuperblockAdvice } from '../advice.ts';
 import { StorageError } from '../errors.ts';
@@ -64,7 +65,7 @@ export function zooKeeperFileIn({ files }: ZooKeeperInventory): string | null {
 export function zooKeeperDataError(file: string, dataDir: string): StorageError {
   const advice =
     'Stop ZooKeeper and run "quoll serve" with --take-over (quoll.takeOver=true), or convert the data with ' +
-    `"quoll import ${dataDir} --into DIR"; see docs/migrating/from-zookeeper.md. ` +
+    `"${commandText`quoll import ${dataDir} --into DIR`}"; see docs/migrating/from-zookeeper.md. ` +
     'Quoll does not start with an empty tree in a ZooKeeper data directory.';
   return foreign(file, 'found a ZooKeeper data file and no Quoll data', advice);
 }
