@@ -299,8 +299,8 @@ describe.each(storedReleases)('release %s', (commit) => {
       expect(own).toMatchObject({ code: 0 });
       const { ensemble, zxid, position } = JSON.parse(own.stdout);
       const record = readFileSync(join(recording, 'export/version-2/quoll-export'), 'utf8');
-      expect(record).toContain(`ensemble=${ensemble}\n`);
-      expect(record).toContain(` ${position.slot}\nzxid=${zxid}\n`);
+      const fields = `ensemble=${ensemble}\nposition=${position.join(' ')}\nzxid=${zxid}\n`;
+      expect(record).toContain(fields);
     });
   }
 
