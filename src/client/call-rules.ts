@@ -39,6 +39,10 @@ export const CREATE_PART_RULES: Rules = {
 
 export const CREATE_RULES: Rules = { ...CALL_RULES, ...CREATE_PART_RULES };
 
+const sequential = Option.refused('a sequential znode is always new; use create');
+
+export const CREATE_IF_ABSENT_RULES: Rules = { ...CREATE_RULES, sequential };
+
 export const CREATE_RECURSIVE_RULES: Rules = {
   ...CREATE_RULES,
   parents: Option.oneOf('persistent', 'container'),
@@ -51,7 +55,7 @@ export const PUT_RULES: Rules = {
   ...DATA_RULES,
   acl: Option.acl,
   version: Option.refused('put writes whatever the version is; use setData'),
-  sequential: Option.refused('a sequential znode is always new; use create'),
+  sequential,
   mode: lifetime,
   ephemeral: lifetime,
   ttlMs: lifetime,

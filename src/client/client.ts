@@ -10,8 +10,8 @@ import type { Stat } from '../common/protocol/records.ts';
 import { isByteStream, readStream, type Sendable } from './byte-stream.ts';
 import { timeoutOf } from './call-errors.ts';
 import {
+  CREATE_IF_ABSENT_RULES,
   CREATE_RECURSIVE_RULES,
-  CREATE_RULES,
   DATA_RULES,
   FOLLOW_RULES,
   GET_DATA_RULES,
@@ -238,7 +238,7 @@ export class Client extends Operations {
     data?: Sendable<A>,
     options?: Omit<CreateOptions<A>, 'sequential'>,
   ): Promise<void> {
-    const checked = checkOptions('createIfAbsent', options, CREATE_RULES);
+    const checked = checkOptions('createIfAbsent', options, CREATE_IF_ABSENT_RULES);
     this.extensions.prefetch();
     await createIfAbsent(this, this.extensions, path, data, checked, this.deadlineOf(checked));
   }

@@ -1,8 +1,8 @@
-import { Err, Op } from '../common/protocol/constants.ts';
+import { Op } from '../common/protocol/constants.ts';
 import { isByteStream, type Sendable } from './byte-stream.ts';
 import { Call } from './core/call.ts';
 import { type As, encodeData } from './data.ts';
-import { errorOf, NoAuthError, NodeExistsError, unless } from './errors.ts';
+import { NoAuthError, NodeExistsError, unless } from './errors.ts';
 import type { KeeperExtensions } from './extensions.ts';
 import { newCreate } from './node-options.ts';
 import type { CreateOptions, Operations } from './operations.ts';
@@ -52,10 +52,6 @@ export async function sendCreate<A extends As>(
   data: Sendable<A> | undefined,
   options: CreateOptions<A>,
 ): Promise<void> {
-  if (options.sequential === true) {
-    const note = 'a sequential znode is always new; use create';
-    throw errorOf({ code: Err.badArguments, operation: 'createIfAbsent', path, note });
-  }
   const fitsExtension = options.ttlMs === undefined && !isByteStream(data, options.as);
   if (fitsExtension && extensions.has('createIfNotExists')) {
     const { acl, argument } = newCreate(path, options, false, zk.defaultAcl);

@@ -7,7 +7,7 @@ import { parseAst } from 'rolldown/parseAst';
 const modules = new Map();
 
 /** A module's `locals` and `exports`: maps from a name to a function that finds its declaration. */
-function moduleAt(file) {
+export function moduleAt(file) {
   if (modules.has(file)) return modules.get(file);
   const scope = { locals: new Map(), exports: new Map() };
   modules.set(file, scope);

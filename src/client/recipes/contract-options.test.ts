@@ -1,4 +1,4 @@
-// What every method of the client and of the recipes accepts as its options.
+// Every method of the client and of the recipes accepts a grant as its options.
 import { describe, expect } from 'vitest';
 import { captureWarnings } from '../../../test/kit/recipes/recipes.test-helper.ts';
 import { MIRROR_CALLS, OTHER_CALLS } from '../../../test/kit/recipes/repeated-calls.test-helper.ts';
@@ -30,17 +30,6 @@ async function outcomesWith(options: object): Promise<[name: string, outcome: st
   return outcomes;
 }
 
-it('every call refuses a misnamed limit', async () => {
-  const outcomes = await outcomesWith({ timeout: 5 });
-  const refusal = /^TypeError: .*unknown option "timeout"; the options are .*timeoutMs/;
-  expect(outcomes.filter(([, outcome]) => !refusal.test(outcome))).toEqual([]);
-});
-
-it('a balancer refuses a misnamed key', async () => {
-  const balancer = new q.Balancer(zk, new q.Service(zk, '/service'));
-  expect(() => balancer.pick({ hash: 'user' } as never)).toThrow('unknown option "hash"');
-});
-
 const GRANTS: Record<string, () => Promise<object>> = {
   'a lock': () => new q.ReadWriteLock(zk, '/lock').write.acquire(),
   'a spread lock': async () => ({ ...(await new q.Mutex(zk, '/lock').acquire()), timeoutMs: 9e3 }),
@@ -69,15 +58,25 @@ describe.each(Object.entries(GRANTS))('%s as options', (_, obtain) => {
 
 it('a job or an AbortController as options gives its signal', async () => {
   const queue = new q.Queue(zk, '/jobs', q.json());
-  await queue.put(1);
+  await queue.put('mail');
   const [job, controller] = [await queue.take(), new AbortController()];
   const calls = (options: q.CallOptions) => [
     zk.createRecursive(`/a/${zk.newId()}`, '', options),
     zk.put('/c/d', '', options),
     new q.Counter(zk, '/count').increment(options),
+    // It has an option `data`, and a job has a field of that name.
+    (async () => zk.changes('/', options).close())(),
   ];
   await Promise.all([...calls(job), ...calls(controller)]);
   controller.abort('stopped');
   const outcomes = await Promise.all(calls(controller).map((call) => call.catch(String)));
-  expect(outcomes).toEqual(['stopped', 'stopped', 'stopped']);
+  expect(outcomes).toEqual(['stopped', 'stopped', 'stopped', 'stopped']);
+});
+
+it('an object that inherits its signal hides no option', async () => {
+  const { signal } = new AbortController();
+  for (const carrier of [new AbortController(), Object.create({ signal })]) {
+    const options = Object.assign(carrier, { version: 0 });
+    await expect(zk.deleteRecursive('/a', options)).rejects.toThrow('unknown option "version"');
+  }
 });

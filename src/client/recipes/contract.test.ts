@@ -11,8 +11,8 @@ import {
 import { RecipeTestbed, soon, traces } from '../../../test/kit/recipes/recipes.test-helper.ts';
 import * as q from '../../entry/client.ts';
 
-/** The recipes whose state is the znode at their path. The others work below it. */
 const TAKE_DATA = /Mutex|Lock|Semaphore|Leader|PersistentNode|Barrier/;
+/** The recipes whose state is the znode at their path. The others work below it. */
 const OWN_THEIR_PATH =
   /^(PersistentNode|Barrier|Counter|AtomicValue|SharedValue|SharedCount|LiveConfig)$/;
 

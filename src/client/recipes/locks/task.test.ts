@@ -1,5 +1,6 @@
 import { once } from 'node:events';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
+import { callsTaking } from '../../../../test/kit/public-calls.mjs';
 import { entering } from '../../../../test/kit/recipes/recipes.test-helper.ts';
 import {
   expectWaiting,
@@ -85,6 +86,13 @@ function captureUncaught(): unknown[] {
   });
   return uncaught;
 }
+
+test('the tests cover every recipe that runs a task', () => {
+  const owners = callsTaking('task')
+    .filter(({ owner }) => owner !== 'Clock')
+    .map(({ owner }) => owner.replace(/^Lock$/, 'ReadWriteLock'));
+  expect(new Set(owners)).toEqual(new Set(EVERY.map(([name]) => name)));
+});
 
 describe.each(EVERY)('a task of a %s', (_, start) => {
   it('can use its client during close, and returns before the next holder starts', async () => {

@@ -97,7 +97,7 @@ export abstract class WorkQueue<T> {
 
   /** The number of items, including claimed ones. */
   async size(options?: CallOptions): Promise<number> {
-    const names = await childrenOf(this.zk, this.items, options);
+    const names = await childrenOf(this.zk, this.items, withOneDeadline(this.zk, options));
     return names.filter((name) => ITEM.test(name)).length;
   }
 
