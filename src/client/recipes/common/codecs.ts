@@ -15,6 +15,7 @@ export interface Edit<T> {
 
 export interface RecipeCodec<T> extends Codec<T> {
   encode(value: T | Frozen<T>): Data;
+  /** The value shares no memory with `stored`. */
   edit(stored: Uint8Array): Edit<T>;
 }
 
@@ -27,8 +28,8 @@ export function codecOf<T>(subject: string, format: As): RecipeCodec<T> {
   const encode = (value: unknown): Data => encodeValue(value, as) ?? '';
   const decode = (bytes: Uint8Array): T => decodeBytes(bytes, as) as T;
   const edit = (stored: Uint8Array): Edit<T> => {
+    if (!isJson(as)) return { value: decode(bytesOf(stored)), encode };
     const value = decode(stored);
-    if (!isJson(as)) return { value, encode };
     const numbers = new ExactJsonNumbers(decoder.decode(stored), value);
     return { value, encode: (next) => encodeJson(next, numbers) };
   };

@@ -17,6 +17,7 @@ import type { Change } from '../caches/change-queue.ts';
 import type { OnNodeError } from '../caches/followed-map.ts';
 import { LiveMap } from '../caches/live-map.ts';
 import { CacheSubscription } from '../caches/subscription.ts';
+import { applyChange } from '../common/change.ts';
 import { bytesOf, codecOf, type Data, type Edit, type RecipeCodec } from '../common/codecs.ts';
 import { skipAnyVersion } from '../common/conditional-writes.ts';
 import { type OnRead, retryOnConflict } from '../common/conflicts.ts';
@@ -212,8 +213,8 @@ export class LiveConfig<Input, Output = Input> {
 
   /**
    * Validates and writes the result of `change`, and retries if another client wrote first.
-   * `change` may modify its argument, which is undefined if there is no document. Throws
-   * InvalidConfigError.
+   * `change` may modify its argument, and must then return it. The argument is undefined if there
+   * is no document. Throws InvalidConfigError.
    */
   update(
     change: (
@@ -222,8 +223,12 @@ export class LiveConfig<Input, Output = Input> {
     options?: CallOptions,
   ): Promise<void> {
     const make = async (present: NodeData<Uint8Array> | null): Promise<Data> => {
-      const edit = present === null ? null : this.edit(present.data);
-      return this.encode(await change(edit?.value as Input | undefined), edit ?? this.codec);
+      const open = (): Edit<unknown> =>
+        present === null
+          ? { value: undefined, encode: this.codec.encode }
+          : this.edit(present.data);
+      const changed = await applyChange(open, (document) => change(document as Input | undefined));
+      return this.encode(changed.value, changed);
     };
     return this.write(make, options);
   }

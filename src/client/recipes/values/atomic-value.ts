@@ -14,6 +14,7 @@ import {
 import { checkLimits } from '../../options.ts';
 import type { CallOptions } from '../../session-driver.ts';
 import { withOneDeadline } from '../../within.ts';
+import { applyChange } from '../common/change.ts';
 import {
   bytesOf,
   codecOf,
@@ -106,8 +107,8 @@ export class AtomicValue<T> {
 
   /**
    * Replaces the value with the result of `change`, and retries if another client wrote first.
-   * `change` may modify its argument. Returns the new value. Throws like {@link compareAndSet}. A
-   * timeout has `isOutcomeUnknown` if a write was in flight.
+   * `change` may modify its argument, and must then return it. Returns the new value.
+   * Throws like {@link compareAndSet}. A timeout has `isOutcomeUnknown` if a write was in flight.
    */
   update(
     change: (value: T) => T | Frozen<T> | PromiseLike<T | Frozen<T>>,
@@ -120,10 +121,10 @@ export class AtomicValue<T> {
     const attempt = async (signal: AbortSignal, onRead: OnRead): Promise<Versioned<T> | null> => {
       const { value: stored, version } = await retryAcrossSessions(() => this.stored({ signal }));
       onRead(version);
-      const edit: Edit<T> =
+      const open = (): Edit<T> =>
         stored === null ? { value: this.initial, encode: codec.encode } : codec.edit(stored);
-      const value = await awaitStep(zk, path, change(edit.value), { signal });
-      const data = edit.encode(value);
+      const { value, encode } = await awaitStep(zk, path, applyChange(open, change), { signal });
+      const data = encode(value);
       isOutcomeUnknown = true;
       const after = await this.swap(data, version, { signal });
       if (after !== null) return { value: value as T, version: after };

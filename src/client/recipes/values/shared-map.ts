@@ -7,7 +7,8 @@ import { BadVersionError, NodeExistsError, NoNodeError, unless } from '../../err
 import type { CallOptions } from '../../session-driver.ts';
 import { withOneDeadline } from '../../within.ts';
 import { FollowedMap, type OnNodeError } from '../caches/followed-map.ts';
-import { codecOf, type Data, isSameData, type RecipeCodec } from '../common/codecs.ts';
+import { applyChange } from '../common/change.ts';
+import { codecOf, type Data, type Edit, isSameData, type RecipeCodec } from '../common/codecs.ts';
 import { addVersionBump, skipAnyVersion } from '../common/conditional-writes.ts';
 import { type OnRead, retryOnConflict } from '../common/conflicts.ts';
 import { keyOfName, nameOfKey } from '../common/key-names.ts';
@@ -127,8 +128,8 @@ export class SharedMap<V> extends FollowedMap<Frozen<V>> {
 
   /**
    * Replaces a value with the result of `change`, and retries if another client wrote first.
-   * `change` may modify its argument. Undefined means no value, in both directions. Returns the new
-   * value.
+   * `change` may modify its argument, and must then return it. Undefined means no value, in both
+   * directions. Returns the new value.
    */
   async update(
     key: string,
@@ -140,9 +141,14 @@ export class SharedMap<V> extends FollowedMap<Frozen<V>> {
     const attempt = async (onRead: OnRead): Promise<{ readonly value: Replacement<V> } | null> => {
       const current = await this.read(path, limits);
       onRead(current.version);
-      const edit = current.data === null ? null : this.codec.edit(current.data);
-      const value = await awaitStep(this.zk, path, change(edit?.value), limits);
-      const data = value === undefined ? null : (edit ?? this.codec).encode(value);
+      const codec: RecipeCodec<V | undefined> = this.codec;
+      const open = (): Edit<V | undefined> =>
+        current.data === null
+          ? { value: undefined, encode: codec.encode }
+          : codec.edit(current.data);
+      const changed = applyChange(open, change, { canDelete: true });
+      const { value, encode } = await awaitStep(this.zk, path, changed, limits);
+      const data = value === undefined ? null : encode(value);
       return (await this.replace(path, current, data, limits)) ? { value } : null;
     };
     const written = queueUpdate(this.zk, path, limits, () =>
