@@ -14,9 +14,10 @@ import { transact } from '../znodes/transaction.ts';
 import { examples } from './znodes.ts';
 
 const TWO_ENSEMBLES = `
-A znode is /path on --server, or host:port/path on another ensemble. Credentials go to only one of
-two ensembles: the one without a host, or else the first. To log in to both, give the first its own
-with --auth or the like, and the second with the prefix --to-, such as --to-auth or --to-tls-ca.`;
+A znode is /path on --server, or host:port/path on another ensemble. Credentials from variables go
+only to the ensemble of --server, --config or QUOLL_SERVER. Those in options go to the znode without
+a host, or else to the first. To log in to two ensembles, give the first its own with --auth or the
+like, and the second with the prefix --to-, such as --to-auth or --to-tls-ca.`;
 
 const COPIED = `
 Copies keep data, ACLs, sequence counters and versions. With --exact they also keep times, and the

@@ -1,15 +1,16 @@
 import type { Command } from 'commander';
 import { parseConnectString } from '../../client/connect-string.ts';
+import { commandText } from '../../common/base/command-text.ts';
 import type { CommandContext } from '../command.ts';
 import { connectOnce } from '../connection/connect-once.ts';
-import type { ConnectionSettings } from '../connection/load.ts';
+import { Logins } from '../connection/logins.ts';
 import { addConnectionOptions, type ConnectionArguments } from '../connection/options.ts';
 import { maxRequestOption, REPLY_BYTES_MAX, serversOption } from '../connection/servers.ts';
 import { durationOption } from '../durations.ts';
 import { ExitCode } from '../exit-code.ts';
 import { interruption } from '../interruption.ts';
 import { runInteractive } from '../shell/interactive.ts';
-import { loadShellSettings } from '../shell/java-settings.ts';
+import { loadShellSettings, type ShellSettings } from '../shell/java-settings.ts';
 import { runOneShot } from '../shell/one-shots.ts';
 import { scriptLines } from '../shell/script.ts';
 import { Shell } from '../shell/shell.ts';
@@ -55,18 +56,22 @@ export function registerShell(program: Command, context: CommandContext): void {
     .addHelpText('after', HELP)
     .action(async (words: string[], args: ShellArguments) => {
       const settings = await loadShellSettings(args, args.clientConfiguration, context.terminal);
-      const { connection, juteMaxbuffer = 0 } = settings;
+      const { juteMaxbuffer = 0 } = settings;
+      const logins = new Logins(command, []);
       // Java applies its limit only to replies, so a small value must not restrict requests.
       const isDefault = command.getOptionValueSource('maxRequestBytes') !== 'cli';
       const maxRequestBytes = Math.max(args.maxRequestBytes, isDefault ? juteMaxbuffer : 0);
-      context.setExitCode(await runShell(words, { ...args, maxRequestBytes }, connection, context));
+      context.setExitCode(
+        await runShell(words, { ...args, maxRequestBytes }, logins, settings, context),
+      );
     });
 }
 
 async function runShell(
   words: readonly string[],
   args: ShellArguments,
-  connection: ConnectionSettings,
+  logins: Logins,
+  settings: ShellSettings,
   { terminal, stdio = process }: CommandContext,
 ): Promise<number> {
   const options = {
@@ -79,16 +84,30 @@ async function runShell(
     maxFrameBytes: REPLY_BYTES_MAX,
   };
   const output = new StandardOutput(stdio.stdout);
+  let { connection } = settings;
   const shell = new Shell(args.server, {
     output,
     terminal,
-    connect: (servers) => connectOnce(servers, connection, options),
+    connect: async (servers) => {
+      connection = logins.isForeign(servers)
+        ? await settings.foreignConnection(logins.of(servers))
+        : settings.connection;
+      return connectOnce(servers, connection, options);
+    },
+    loginAdvice: (servers) =>
+      logins.isForeign(servers) && (settings.hasJavaCredentials || logins.of(servers).isWithheld)
+        ? `${servers} got none of the credentials that are meant for ${args.server}; log in with addauth, or start another shell with ${commandText`--server ${servers}`}`
+        : null,
     enforcesQuota: async (server) => {
       const [peer] = parseConnectString(server).hosts;
       return peer && (await probe(statusHost(connection), peer)).health?.enforcesQuota;
     },
     runOneShot: (line, session) =>
-      runOneShot(line, { terminal, stdout: stdio.stdout, session }, args.maxRequestBytes),
+      runOneShot(
+        line,
+        { terminal, stdout: stdio.stdout, session },
+        { maxRequestBytes: args.maxRequestBytes, home: logins.home },
+      ),
   });
   const isInteractive = stdio.stdin.isTTY && output.isTerminal;
   output.line(`Connecting to ${args.server}`);

@@ -2,11 +2,10 @@ import type { Command, Option } from 'commander';
 import { childPath, parentPath } from '../../common/base/path.ts';
 import { printable } from '../../common/base/printable.ts';
 import { compareNatural } from '../../common/subtree/order.ts';
-import { connectOnce } from '../connection/connect-once.ts';
-import { loadConnection } from '../connection/load.ts';
+import { Logins } from '../connection/logins.ts';
 import { REPLY_BYTES_MAX } from '../connection/servers.ts';
 import { ZNODE_COMMANDS } from '../znodes/run.ts';
-import { type Location, parseLocation, type SessionArguments } from '../znodes/sessions.ts';
+import { type Location, parseLocation } from '../znodes/sessions.ts';
 import { splitTyped } from './words.ts';
 
 /** The terminal takes no input during a completion. */
@@ -84,26 +83,27 @@ async function candidatesAt(at: Position, word: string): Promise<Completion['can
   }
   try {
     const location = parseLocation(word || '/');
-    return location === null ? 'files' : choices(await znodePaths(location, connectionOf(at)));
+    return location === null ? 'files' : choices(await znodePaths(location, withOptions(at)));
   } catch {
     // An error message would garble the line that is being edited.
     return [];
   }
 }
 
-function connectionOf({ command, values }: Position): SessionArguments {
-  const inherited = command.options.map((option) => [
-    option.attributeName(),
-    process.env[option.envVar ?? ''] ?? option.defaultValue,
-  ]);
-  return { ...Object.fromEntries(inherited), ...values };
+/** Gives the command the options that it would have after parsing the line. */
+function withOptions({ command, values }: Position): Command {
+  for (const option of command.options) {
+    const value = process.env[option.envVar ?? ''];
+    if (value !== undefined) command.setOptionValueWithSource(option.attributeName(), value, 'env');
+  }
+  for (const [name, value] of Object.entries(values))
+    command.setOptionValueWithSource(name, value, 'cli');
+  return command;
 }
 
-async function znodePaths({ servers, path }: Location, args: SessionArguments): Promise<string[]> {
-  const connection = await loadConnection(args);
-  // The credentials may be meant for --server alone.
-  const access = servers === undefined ? connection : { ...connection, authentication: {} };
-  const zk = await connectOnce(servers ?? args.server ?? '', access, {
+async function znodePaths({ servers, path }: Location, command: Command): Promise<string[]> {
+  // The line is unfinished, so only the ensemble of --server is sure to own the credentials.
+  const zk = await new Logins(command, []).connect(servers ?? command.opts().server, 'source', {
     connectTimeoutMs: TIMEOUT_MS,
     requestTimeoutMs: TIMEOUT_MS,
     maxFrameBytes: REPLY_BYTES_MAX,

@@ -76,7 +76,14 @@ export class Logins {
     this.home = [...(isNamed && args.server ? addressesOf(args.server) : []), ...(args.home ?? [])];
     const first = (source === null ? destination : source) ?? args.server;
     const usual = destination === undefined ? args.server : first;
-    this.targets = { typed: given === null ? usual : first, inherited: this.home.join() || usual };
+    const typed = given === null ? usual : first;
+    const inherited = this.home.join() || usual;
+    // A connect string may list only some servers of the ensemble, or more than `home` does.
+    const isOne = typed !== undefined && isOneEnsemble(typed, inherited);
+    this.targets = {
+      typed: isOne ? [...addressesOf(typed), ...this.home].join() : typed,
+      inherited,
+    };
   }
 
   async connect(servers: string, side: Side, options: ConnectOptions): Promise<Client> {
@@ -89,6 +96,11 @@ export class Logins {
         throw new ConnectError(`${errorOf(error).message} (${advice})`, { cause: error });
       },
     );
+  }
+
+  /** Whether these servers are known not to be the ensemble that the command was started for. */
+  isForeign(servers: string): boolean {
+    return this.home.length > 0 && !isOneEnsemble(servers, this.home.join());
   }
 
   /** Whether this side logs in with the options that have the prefix `to`. */
@@ -117,8 +129,9 @@ export class Logins {
       own = { ...own, tls: true, tlsKey: QUOLL_TLS_KEY, tlsPasswordFile: QUOLL_TLS_PASSWORD_FILE };
     }
     const login = getsInherited ? { args: own, env } : withoutInherited(own, env);
-    const hasAny = hasCredentials({ args, env }) || args.tlsDefaults !== undefined;
-    return { ...login, isWithheld: hasAny && !hasCredentials(login) };
+    const usesServersTls = args.tlsDefaults !== undefined;
+    const getsAny = hasCredentials(login) || (usesServersTls && getsInherited);
+    return { ...login, isWithheld: !getsAny && (hasCredentials({ args, env }) || usesServersTls) };
   }
 
   /** Which option logs in where, for a command that was denied access. Null if it has none. */

@@ -18,7 +18,7 @@ import { isTlsTurnedOff, loadTls } from '../connection/tls.ts';
 import { InvocationError } from '../exit-code.ts';
 import { statusHost } from '../status/host.ts';
 import { probe, probeAny } from '../status/probe.ts';
-import { clientAddresses, ownAddress } from './addresses.ts';
+import { clientAddresses, ensembleAddresses, ownAddress } from './addresses.ts';
 import { isLocalHost, leadsTo, mayBeLocalHost } from './local-host.ts';
 import {
   askIsOtherServer,
@@ -144,6 +144,7 @@ async function setOwnServer(
     ? [own, ...(await otherAddresses(config, usesTls, own.port, args))]
     : [own];
   setDefault(command, 'server', [...new Set(servers.map(addressText))].join());
+  command.setOptionValue('home', ensembleAddresses(config, usesTls, own).map(addressText));
   // The token goes only to the server that wrote it. A TLS port may have an address of its own.
   // A container's address is not one of this machine's, so the fingerprint has to vouch for it.
   const boundHost = bound?.host ?? 'localhost';

@@ -5,6 +5,7 @@ import { pathOfUrl } from '../../server/security/jaas-logins.ts';
 import { type Authentication, loadAuthentication } from '../connection/authentication.ts';
 import { JavaClientProperties, javaClientTls } from '../connection/java-client.ts';
 import { type ConnectionSettings, loadConnection } from '../connection/load.ts';
+import type { Login } from '../connection/logins.ts';
 import type { ConnectionArguments } from '../connection/options.ts';
 import { printWarning, type Terminal } from '../terminal.ts';
 import { readProperties } from './properties-file.ts';
@@ -13,6 +14,9 @@ const JAAS_FILE = 'java.security.auth.login.config';
 
 export interface ShellSettings {
   readonly connection: ConnectionSettings;
+  /** For another ensemble, which gets no login or certificate of the Java client either. */
+  readonly foreignConnection: (login: Login) => Promise<ConnectionSettings>;
+  readonly hasJavaCredentials: boolean;
   readonly juteMaxbuffer: number | undefined;
 }
 
@@ -37,7 +41,14 @@ export async function loadShellSettings(
   }
   warnOfZkEnv(properties, terminal);
   const authentication = { ...login, ...given.authentication };
-  return { connection: { ...given, authentication }, juteMaxbuffer };
+  const trust = { ...tls?.args, tlsCert: undefined, tlsPasswordFile: undefined };
+  return {
+    connection: { ...given, authentication },
+    foreignConnection: (own) =>
+      loadConnection({ ...trust, ...own.args }, { ...tls?.env, ...own.env }),
+    hasJavaCredentials: login.sasl !== undefined || tls?.args.tlsCert !== undefined,
+    juteMaxbuffer,
+  };
 }
 
 /** The server does not apply zkEnv.sh either, so a login or TLS from that file could fail. */

@@ -1,5 +1,4 @@
 import { Readable } from 'node:stream';
-import type { Command } from 'commander';
 import type { Client } from '../../client/client.ts';
 import type { CommandContext } from '../command.ts';
 import { registerBench } from '../commands/bench.ts';
@@ -28,7 +27,7 @@ interface OneShotHost {
 export function runOneShot(
   words: readonly string[],
   { terminal: target, stdout, session }: OneShotHost,
-  maxRequestBytes: number,
+  inherited: { readonly maxRequestBytes: number; readonly home: readonly string[] },
 ): Promise<number> {
   const stdin = new Readable({
     read() {
@@ -41,9 +40,10 @@ export function runOneShot(
     for (const register of [registerZnodes, registerEditing, registerLock, registerBench]) {
       register(program, context);
     }
-    const inherit = (command: Command): Command =>
-      command.setOptionValueWithSource('maxRequestBytes', maxRequestBytes, 'default');
-    program.commands.forEach(inherit);
+    for (const command of program.commands) {
+      for (const [name, value] of Object.entries(inherited))
+        command.setOptionValueWithSource(name, value, 'default');
+    }
     return program;
   });
 }

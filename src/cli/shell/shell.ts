@@ -1,6 +1,8 @@
 import type { Client } from '../../client/client.ts';
 import type { SessionState } from '../../client/core/deliveries.ts';
+import { ZooKeeperError } from '../../client/errors.ts';
 import { BUILT_AT, VERSION } from '../../common/base/build.ts';
+import { Err } from '../../common/protocol/constants.ts';
 import { withoutPasswords } from '../../common/subtree/digest.ts';
 import { versionText } from '../../server/admin/status.ts';
 import { nearest } from '../../server/config/suggest.ts';
@@ -45,6 +47,8 @@ export interface ShellHost {
   readonly output: StandardOutput;
   readonly terminal: Terminal;
   connect(servers: string): Promise<Client>;
+  /** How to log in to servers that do not get the shell's credentials. Otherwise null. */
+  loginAdvice(servers: string): string | null;
   enforcesQuota?(server: string): Promise<boolean | undefined>;
   /** Resolves to the exit code. */
   runOneShot(words: readonly string[], zk: Client): Promise<number>;
@@ -94,10 +98,16 @@ export class Shell {
     try {
       await this.dispatch(name, words);
     } catch (error) {
-      this.exitCode = ExitCode.unexpected;
-      this.note(failureText(error));
+      this.refuse(failureText(error));
+      if (error instanceof ZooKeeperError && error.code === Err.noAuth) this.adviseLogin();
     }
     await this.host.output.flush();
+  }
+
+  /** Makes the current line fail. */
+  refuse(problem: string): void {
+    this.exitCode = ExitCode.unexpected;
+    this.note(problem);
   }
 
   /** Ends the session without an event, so that the last line of output is the last result. */
@@ -184,11 +194,17 @@ export class Shell {
   private async connect(servers: string): Promise<void> {
     await this.zk?.close();
     this.servers = servers;
+    this.adviseLogin();
     const zk = await this.host.connect(servers);
     this.zk = zk;
     this.watches = new ShellWatches((text) => this.report(text));
     zk.onState(({ state }) => this.stateChanged(zk, state));
     this.stateChanged(zk, zk.state);
+  }
+
+  private adviseLogin(): void {
+    const advice = this.host.loginAdvice(this.servers);
+    if (advice !== null) this.note(`warning: ${advice}`);
   }
 
   private stateChanged(zk: Client, state: SessionState): void {
