@@ -1,5 +1,6 @@
 import type { Command } from 'commander';
 import { VERSION } from '../common/base/build.ts';
+import { isUndecoded } from '../common/base/text-file.ts';
 import type { CommandContext } from './command.ts';
 import { registerEditing } from './commands/editing.ts';
 import { listExitCodes } from './commands/exit-codes-help.ts';
@@ -59,6 +60,7 @@ export function runCommandLine(
     args,
     (terminal, setExitCode) => createProgram({ terminal, stdio, setExitCode }, commands),
     (program, terminal) => {
+      refuseUndecoded(args);
       const words = translateShellArguments(program, args);
       refuseOtherToolsCommand(program, words);
       refuseFalseSuccess(program, words);
@@ -101,9 +103,20 @@ export function runZnodeCommandLine(
     (terminal, setExitCode) =>
       defineProgram({ terminal, stdio, setExitCode }, [registerUntilFound]),
     (program) => {
+      refuseUndecoded(args);
       refuseFalseSuccess(program, args);
       return program.parseAsync(args, { from: 'user' });
     },
+  );
+}
+
+/** Node.js has replaced each byte that is not UTF-8, so different arguments would be the same. */
+function refuseUndecoded(args: readonly string[]): void {
+  const at = args.findIndex(isUndecoded);
+  if (at < 0) return;
+  // The message does not quote the argument, which may be a password.
+  throw new InvocationError(
+    `argument ${at + 1} is not UTF-8, or has the replacement character U+FFFD; set the terminal or save the script as UTF-8. To store other bytes, pass them with --file or on standard input. A password can come from --auth-file`,
   );
 }
 

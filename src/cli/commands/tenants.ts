@@ -1,5 +1,6 @@
 import { type Command, InvalidArgumentError } from 'commander';
 import { digestId } from '../../common/subtree/digest.ts';
+import { hasCode } from '../../common/subtree/errors.ts';
 import type { CommandContext } from '../command.ts';
 import { addTargetOptions } from '../connection/operator-options.ts';
 import { InvocationError } from '../exit-code.ts';
@@ -96,5 +97,9 @@ function parseVersion(text: string): number {
 
 function digestMember(user: string, password: string, algorithm: string): string {
   if (password === '') throw new InvocationError('no password on standard input');
-  return `digest:${digestId(user, password, algorithm)}`;
+  try {
+    return `digest:${digestId(user, password, algorithm)}`;
+  } catch (error) {
+    throw hasCode(error, 'invalidACL') ? new InvocationError(error.message) : error;
+  }
 }

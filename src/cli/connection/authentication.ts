@@ -43,6 +43,18 @@ export function loadAuthentication(
       throw new InvocationError(`cannot read ${path}: ${errorOf(error).message}`);
     }
   };
+  // An argument with that character has been refused, so these come from variables.
+  const texts = {
+    QUOLL_AUTH: args.auth,
+    QUOLL_SASL_USER: args.saslUser,
+    QUOLL_SASL_PASSWORD: args.saslUser && !args.saslPasswordFile ? env.QUOLL_SASL_PASSWORD : '',
+  };
+  for (const [name, text = ''] of Object.entries(texts)) {
+    if (isUndecoded(text)) {
+      const advice = 'set it in UTF-8, or use --auth-file or --sasl-password-file';
+      throw new InvocationError(new NotUtf8Error(`a variable such as ${name}`, advice).message);
+    }
+  }
   const currentAuth = rereading(() => [
     ...(args.auth ? [parseCredential(args.auth, '--auth')] : []),
     ...(args.authFile ? parseAuthFile(args.authFile, readSecret(args.authFile, read)) : []),

@@ -1,10 +1,14 @@
 import { type AsyncCompleter, clearScreenDown, createInterface, moveCursor } from 'node:readline';
 import type { ReadStream } from 'node:tty';
+import { isUndecoded } from '../../common/base/text-file.ts';
 import { raise } from '../signals.ts';
 import type { Stdio } from '../stdio.ts';
 import { complete } from './completion.ts';
 import { HISTORY_LINES_MAX, loadHistory, saveHistory } from './history-file.ts';
 import type { Shell } from './shell.ts';
+
+const NOT_UTF8 =
+  'The line is not UTF-8, or has the replacement character U+FFFD. Set the terminal to UTF-8, or store other bytes with "quoll set --file".';
 
 /** Reads commands from a terminal, with line editing, until `quit` or Ctrl-D. */
 export async function runInteractive(shell: Shell, { stdin, stdout }: Stdio): Promise<void> {
@@ -60,7 +64,8 @@ export async function runInteractive(shell: Shell, { stdin, stdout }: Stdio): Pr
   for await (const line of editor) {
     saveHistory(line);
     isRunning = true;
-    await shell.runLine(line);
+    if (isUndecoded(line)) shell.refuse(NOT_UTF8);
+    else await shell.runLine(line);
     if (shell.hasQuit) break;
     isRunning = false;
     prompt();

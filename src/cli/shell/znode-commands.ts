@@ -2,7 +2,6 @@ import { errorOf, InvalidACLError } from '../../client/errors.ts';
 import type { NodeOptions } from '../../client/node-options.ts';
 import { childPath } from '../../common/base/path.ts';
 import { printable } from '../../common/base/printable.ts';
-import { lacksHash } from '../../common/protocol/acl.ts';
 import { Err } from '../../common/protocol/constants.ts';
 import { lettersOfPerms } from '../../common/protocol/policy.ts';
 import { type AclList, parseAcl } from '../../common/subtree/acl.ts';
@@ -93,16 +92,28 @@ function createMode({ options }: Invocation): NodeOptions {
 
 /** zkCli would store a password as if it were its hash, which locks that user out. */
 function shellAcl(text: string, note: Invocation['note']): AclList {
-  return parseAcl(text, note).flatMap((entry) => {
+  const algorithm = process.env.QUOLL_DIGEST_ALG || undefined;
+  let isMalformed = false;
+  const entries = parseAcl(text, (problem) => {
+    isMalformed = true;
+    note(problem);
+  });
+  return entries.flatMap((entry) => {
     const user = printable(userOf(entry.id));
-    if (isAmbiguous(entry))
+    if (algorithm === undefined && isAmbiguous(entry)) {
       note(
         `warning: the digest id of ${user} is kept, because it looks like a hash other than SHA-1; if it is a password, use the id that "quoll tenants digest" prints`,
       );
+      return entry;
+    }
     // The server rejects an id without a colon, with the message that scripts expect.
-    if (!lacksHash(entry) || !entry.id.includes(':')) return entry;
-    const hashed = hashPasswords([entry]);
-    note(`warning: using the SHA-1 hash of the password of ${user}`);
+    if (!entry.id.includes(':')) return entry;
+    const [hashed = entry] = hashPasswords([entry], algorithm);
+    if (hashed === entry) return entry;
+    // The part that was skipped may be the rest of a password with a comma.
+    if (isMalformed)
+      throw new CommandError(`the ACL is malformed, so the password of ${user} may be incomplete`);
+    note(`warning: using the ${algorithm ?? 'SHA-1'} hash of the password of ${user}`);
     return hashed;
   });
 }

@@ -1,7 +1,6 @@
 import { createInterface } from 'node:readline';
 import { Writable } from 'node:stream';
-import { decodeText, hasInvisibleMark, INVISIBLE_MARK } from '../../common/base/text-file.ts';
-import { InvocationError } from '../exit-code.ts';
+import { decodeText } from '../../common/base/text-file.ts';
 import type { Stdio } from '../stdio.ts';
 import type { Terminal } from '../terminal.ts';
 import { readInput } from '../znodes/input.ts';
@@ -21,11 +20,6 @@ export async function readPassword(terminal: Terminal, stdin: Stdio['stdin']): P
   return value;
 }
 
-/** Refuses what a client may or may not send as part of its password: the digest would differ. */
 function passwordIn(input: Uint8Array): string {
-  const password = decodeText(input, 'the password').replace(/\r?\n$|\r$/, '');
-  if (hasInvisibleMark(password)) throw new InvocationError(`the password ${INVISIBLE_MARK}`);
-  if (/\r|\n$/.test(password))
-    throw new InvocationError('the password has a blank line or a carriage return; remove it');
-  return password;
+  return decodeText(input, 'the password').replace(/\r?\n$|\r$/, '');
 }

@@ -34,24 +34,26 @@ export function digestOption(): Option {
   });
 }
 
-/** Hashes the passwords in an ACL that a user typed. Warns of ambiguous ids on `terminal`. */
+/** Hashes the passwords in an ACL that a user typed. `terminal` is null for entries to remove. */
 export function usableAcl(
   acl: AclList,
   { digestAlg }: DigestArguments,
   terminal: Terminal | null,
 ): AclList {
   try {
-    return hashPasswords(acl, digestAlg).map((hashed, i) => {
-      const entry = acl[i] ?? hashed;
-      if (!isAmbiguous(entry, digestAlg)) return hashed;
-      const outcome =
-        digestAlg === undefined
-          ? 'is kept, because it looks like a hash other than SHA-1; if it is a password, pass --digest-alg SHA1'
-          : `is hashed as a password, although it looks like a hash other than ${digestAlg}; if it is a hash, pass its algorithm in --digest-alg`;
-      if (terminal !== null)
-        printWarning(terminal, printable(`the digest id of ${userOf(entry.id)} ${outcome}`));
-      return digestAlg === undefined ? entry : hashed;
-    });
+    return hashPasswords(acl, digestAlg, terminal === null ? 'revoke' : 'grant').map(
+      (hashed, i) => {
+        const entry = acl[i] ?? hashed;
+        if (!isAmbiguous(entry, digestAlg)) return hashed;
+        const outcome =
+          digestAlg === undefined
+            ? 'is kept, because it looks like a hash other than SHA-1; if it is a password, pass --digest-alg SHA1'
+            : `is hashed as a password, although it looks like a hash other than ${digestAlg}; if it is a hash, pass its algorithm in --digest-alg`;
+        if (terminal !== null)
+          printWarning(terminal, printable(`the digest id of ${userOf(entry.id)} ${outcome}`));
+        return digestAlg === undefined ? entry : hashed;
+      },
+    );
   } catch (error) {
     throw hasCode(error, 'invalidACL') ? new InvocationError(printable(error.message)) : error;
   }

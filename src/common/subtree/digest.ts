@@ -1,4 +1,5 @@
 import { createHash, type Hash } from 'node:crypto';
+import { INVISIBLE_MARK } from '../base/text-file.ts';
 import { type AclEntry, lacksHash } from '../protocol/acl.ts';
 import type { AclList } from './acl.ts';
 import { SubtreeError } from './errors.ts';
@@ -21,8 +22,28 @@ function newHash(algorithm: string): Hash {
   return createHash(algorithm.replace(/^sha-/i, 'sha').replace('/', '-'));
 }
 
-/** `user:hash`, as ACLs store it. */
-export function digestId(user: string, password: string, algorithm: string): string {
+/** An id that is revoked may have any password, because ZooKeeper and version 0.11.0 allow any. */
+export type DigestUse = 'grant' | 'revoke';
+
+/** What an argument, a line of `--auth-file` or a terminal would change, drop or refuse. */
+const UNPORTABLE: readonly (readonly [RegExp, string])[] = [
+  [/[\r\n]/, 'has a line break; remove it'],
+  [/[\cZ\uFEFF]/, INVISIBLE_MARK],
+  [/\0/, 'has a zero byte; remove it'],
+  [/[\uFFFD\p{Cs}]/u, 'is not UTF-8, or has the replacement character U+FFFD; give it in UTF-8'],
+  [/\s$/, 'has a blank at its end, which a file of credentials would drop; remove it'],
+];
+
+/** `user:hash`, as ACLs store it. Refuses a password that some way to log in cannot deliver. */
+export function digestId(
+  user: string,
+  password: string,
+  algorithm: string,
+  use: DigestUse = 'grant',
+): string {
+  const [, problem] = UNPORTABLE.find(([pattern]) => pattern.test(password)) ?? [];
+  if (problem !== undefined && use === 'grant')
+    throw new SubtreeError('invalidACL', `the password ${problem}`);
   return `${user}:${newHash(algorithm).update(`${user}:${password}`).digest('base64')}`;
 }
 
@@ -41,7 +62,11 @@ export function isAmbiguous(entry: AclEntry, algorithm = 'SHA1'): boolean {
  * Replaces each digest id `user:password` with `user:hash`, and keeps ids that are hashed already.
  * `algorithm` is the servers' `DigestAuthenticationProvider.digestAlg`.
  */
-export function hashPasswords(acl: AclList, algorithm = 'SHA1'): AclEntry[] {
+export function hashPasswords(
+  acl: AclList,
+  algorithm = 'SHA1',
+  use: DigestUse = 'grant',
+): AclEntry[] {
   const hasOwnHash = hashTest(algorithm);
   return acl.map((entry) => {
     if (entry.scheme !== 'digest') return entry;
@@ -51,6 +76,6 @@ export function hashPasswords(acl: AclList, algorithm = 'SHA1'): AclEntry[] {
       const message = `a digest id ${problem}; give user:password or user:hash`;
       throw new SubtreeError('invalidACL', message);
     }
-    return hasOwnHash(entry) ? entry : { ...entry, id: digestId(user, secret, algorithm) };
+    return hasOwnHash(entry) ? entry : { ...entry, id: digestId(user, secret, algorithm, use) };
   });
 }

@@ -1,6 +1,7 @@
 import { type AclEntry, lacksHash } from '../../../../common/protocol/acl.ts';
 import { type AclList, parseEntry } from '../../../../common/subtree/acl.ts';
 import {
+  type DigestUse,
   digestId,
   hashPasswords,
   hashTest,
@@ -34,13 +35,15 @@ export class AclInput {
   /** The entries with a password, as `user:password`, because an ACL may hold one in clear text. */
   readonly unhashed: AclEntry[] = [];
   private readonly call: HttpCall;
+  private readonly use: DigestUse;
   private readonly algorithm: string;
   private readonly hasOwnHash: (entry: AclEntry) => boolean;
   /** By id. */
   private readonly doubts = new Map<string, Doubt>();
 
-  constructor(call: HttpCall, items: readonly NewAclItem[]) {
+  constructor(call: HttpCall, items: readonly NewAclItem[], use: DigestUse = 'grant') {
     this.call = call;
+    this.use = use;
     this.algorithm = call.port.config.digestAlg;
     this.hasOwnHash = hashTest(this.algorithm);
     this.entries = items.map((item) => this.entryOf(item));
@@ -93,7 +96,7 @@ export class AclInput {
       throw invalid(`a password or hash needs the scheme digest; ${FORMS}`);
     if (password !== undefined) {
       this.unhashed.push({ scheme, perms, id: `${id}:${password}` });
-      return { scheme, perms, id: digestId(id, password, this.algorithm) };
+      return { scheme, perms, id: digestId(id, password, this.algorithm, this.use) };
     }
     const entry = { scheme, perms, id: hash === undefined ? id : `${id}:${hash}` };
     if (scheme !== 'digest' || this.hasOwnHash(entry)) return entry;
@@ -102,7 +105,7 @@ export class AclInput {
       this.doubts.set(entry.id, lacksHash(entry) ? 'notAHash' : 'otherAlgorithm');
     else if (lacksHash(entry)) {
       this.unhashed.push(entry);
-      return hashPasswords([entry], this.algorithm)[0] ?? entry;
+      return hashPasswords([entry], this.algorithm, this.use)[0] ?? entry;
     } else this.doubts.set(entry.id, 'ambiguous');
     return entry;
   }

@@ -225,7 +225,7 @@ export const SUBTREE_ROUTES: readonly Route[] = [
       }),
     },
     async (call, { path }, body) => {
-      const input = new AclInput(call, body.acl);
+      const input = new AclInput(call, body.acl, body.mode === 'remove' ? 'revoke' : 'grant');
       const acl = body.mode === 'remove' ? input.entries.concat(input.unhashed) : input.entries;
       if (body.mode !== 'remove') input.checkEntries();
       const edit = { mode: body.mode, acl };
