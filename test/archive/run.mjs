@@ -187,7 +187,7 @@ async function loseEverything(ensemble, store) {
 }
 
 /** Loses every volume again. The clocks then jump ahead, which saves the wait for silence. */
-async function restoresByItself(ensemble, count) {
+async function restoresByItself(ensemble, count, removal) {
   const zxidNow = async () => {
     const client = await connect(ensemble.connectString);
     assert.equal((await client.getChildren('/w')).length, count);
@@ -202,6 +202,7 @@ async function restoresByItself(ensemble, count) {
   writeFileSync(preload, 'const { now } = Date; Date.now = () => now() + 600_000;');
   const { NODE_OPTIONS = '' } = process.env;
   process.env.NODE_OPTIONS = `--require ${preload}`;
+  await quoll(removal);
   await ensemble.startAll();
   process.env.NODE_OPTIONS = NODE_OPTIONS;
   const after = await zxidNow();
@@ -251,7 +252,9 @@ async function check(t, name, store) {
   const dryRun = ['restore', ...store.source, '--dry-run'];
   assert.equal((await runQuoll(dryRun)).code, 3);
   assert.match(await quoll([...dryRun, '--history', (await list())[0].replacedBy]), /Dry run/);
-  await restoresByItself(ensemble, numbers.length);
+  // An automatic restore does not choose among histories either.
+  const removal = ['archive', 'remove', ...store.source, '--history', lost.id];
+  await restoresByItself(ensemble, numbers.length, removal);
   await ensemble.stopAll();
   await store.stop();
   ensemble.removeFiles();

@@ -21,7 +21,8 @@ it.each([
   [{ candidates: [history('a', -3_600_000)], unchangedMs: 90_000 }, 'restore'],
   [{ unchangedMs: 90_000, obstacle: 'set the key' }, 'refuse'],
   [{ unchangedMs: 90_000, candidates: [history('a', 0, [])] }, 'refuse'],
-  [{ unchangedMs: 90_000, candidates: [history('a'), history('b', 0, [])] }, 'refuse'],
+  [{ unchangedMs: 90_000, candidates: [history('a'), history('b', 0, [])] }, 'await-choice'],
+  [{ obstacle: 'set the key', candidates: [history('a'), history('b')] }, 'refuse'],
 ])('%j leads to %s', (change, kind) => {
   expect(planBootstrap({ ...FACTS, unchangedMs: 0, ...change }).kind).toBe(kind);
 });

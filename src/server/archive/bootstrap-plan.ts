@@ -4,15 +4,19 @@ import type { ArchivedHistory } from './history.ts';
 /** The clocks of two machines are assumed to differ by less. */
 const SKEW_MS_MAX = 300_000;
 
-const RESTORE_BY_HAND = 'run "quoll restore URL --history ID --into DATADIR" on each server';
-const START_EMPTY =
-  'To start empty, set quoll.archive.url to another prefix. "quoll archive remove" would delete what may be the only copy';
+const RESTORE_BY_HAND =
+  'run "quoll restore URL --history ID --into DATADIR" on each stopped server';
+const OTHER_PREFIX = 'To start empty, set quoll.archive.url to another prefix';
+const START_EMPTY = `${OTHER_PREFIX}. "quoll archive remove" would delete what may be the only copy`;
 
 type Candidate = Pick<ArchivedHistory, 'id' | 'ranges' | 'writtenMs'>;
 
 /** What an empty ensemble finds in its archive. */
 export interface BootstrapFacts<H extends Candidate> {
-  /** The histories that no other has replaced. */
+  /**
+   * Replaced histories count too, because a rehearsal that begins after a failure looks exactly
+   * like the real restore.
+   */
   readonly candidates: readonly H[];
   /** Null if it may restore one; otherwise what the operator must do first. */
   readonly obstacle: string | null;
@@ -28,8 +32,15 @@ export interface BootstrapFacts<H extends Candidate> {
 export type BootstrapPlan<H> =
   | { readonly kind: 'start-empty' }
   | { readonly kind: 'restore'; readonly history: H }
-  /** `wait` ends by itself unless the history's ensemble is running; `refuse` needs an operator. */
-  | { readonly kind: 'wait' | 'refuse'; readonly what: string; readonly advice: string };
+  /**
+   * `wait` ends by itself unless the history's ensemble is running, and `await-choice` once an
+   * operator has removed the other histories. `refuse` needs an operator and a restart.
+   */
+  | {
+      readonly kind: 'wait' | 'await-choice' | 'refuse';
+      readonly what: string;
+      readonly advice: string;
+    };
 
 /** Decides how an ensemble without data may start beside an archive. Pure. */
 export function planBootstrap<H extends Candidate>(facts: BootstrapFacts<H>): BootstrapPlan<H> {
@@ -39,8 +50,10 @@ export function planBootstrap<H extends Candidate>(facts: BootstrapFacts<H>): Bo
   const listed = candidates.map(describe).join('; ');
   if (candidates.length > 1) {
     const what = `the archive has several histories (${listed})`;
-    const advice = `Compare them with "quoll archive list", then ${RESTORE_BY_HAND}. ${START_EMPTY}`;
-    return { kind: 'refuse', what, advice };
+    const byHand = `Compare them with "quoll archive list URL", then ${RESTORE_BY_HAND}`;
+    if (obstacle !== null) return { kind: 'refuse', what, advice: `${byHand}. ${START_EMPTY}` };
+    const advice = `${byHand}. Or delete all but the right one with "quoll archive remove URL --history ID", and it is restored automatically. ${OTHER_PREFIX}`;
+    return { kind: 'await-choice', what, advice };
   }
   const what = `the archive has the data of an ensemble (${listed})`;
   if (history.ranges.length === 0) return { kind: 'refuse', what, advice: START_EMPTY };

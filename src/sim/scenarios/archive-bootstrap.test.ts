@@ -2,6 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { SimClock } from '../../common/io/memory/clock.ts';
 import type { ArchivedHistory } from '../../server/archive/history.ts';
 import { type IndexObject, indexObject } from '../../server/archive/names.ts';
+import { removeHistory } from '../../server/archive/remove.ts';
 import { type LogSource, restore } from '../../server/datadir/restore.ts';
 import { ARCHIVE_URL, ArchiveTestbed, Ensemble } from '../archive/archive-testbed.test-helper.ts';
 import { Bucket } from '../archive/bucket.ts';
@@ -63,6 +64,13 @@ function dropUploads({ bucket: { objects } }: ArchiveTestbed, except: string) {
     if (!key.startsWith(`v1/${except}/`) && !key.endsWith('.claim')) objects.delete(key);
 }
 
+/** Runs `quoll archive remove` for the oldest (0) or the newest (-1) history. */
+async function removeAt(site: ArchiveTestbed, index: number) {
+  const archive = await site.read();
+  const history = archive.histories.at(index) as ArchivedHistory;
+  await removeHistory(archive, history, Number.POSITIVE_INFINITY, () => {});
+}
+
 describe('empty servers beside an archive', () => {
   it.each([1, 3])('restore it repeatedly, with rising zxids (%i)', async (size) => {
     let { site, versions, zxid } = await lost(size);
@@ -72,8 +80,26 @@ describe('empty servers beside an archive', () => {
       expect(epochOf(stateOf(next).zxid)).toBeGreaterThanOrEqual(epochOf(zxid) + 1_000);
       ({ versions, zxid } = await write(site, next));
       next.kill();
+      await removeAt(site, 0);
     }
     expect(count(site, 'restored the data from the archive')).toBe(3);
+  });
+
+  it.each([1, 3])('wait beside a rehearsal until it is removed (%i)', async (size) => {
+    const { site, versions } = await lost(1);
+    const archive = await site.read();
+    const rehearsal = new Ensemble(site, 'r', 1);
+    await restoreInto(site, rehearsal, archive.source(archive.choose()));
+    await write(site, await rehearsal.start());
+    rehearsal.kill();
+    expect((await site.read()).candidates).toHaveLength(1);
+    const next = new Ensemble(site, 'n', size, [RESTORE]);
+    launch(next);
+    await site.wait(40);
+    expect([serving(next), count(site, 'archive remove URL --history ID')]).toEqual([0, size]);
+    await removeAt(site, -1);
+    await site.until(() => serving(next) === size);
+    expect(versionsIn(next)).toEqual(versions);
   });
 
   it('restore it with a majority, and the last voter joins', async () => {

@@ -180,6 +180,18 @@ describe('an archive that', () => {
     expect(obstacles).toEqual([null, null, expect.stringContaining('keyFile lacks key')]);
   });
 
+  test('has the history from before a restore warns until that is removed', async () => {
+    const { site, ensemble: old } = await writing(1);
+    await drain(site, old);
+    old.kill();
+    const restored = await new Ensemble(site, 'n', 3, [RESTORES]).start();
+    await site.until(() => reasons(restored).includes('archive-restore-blocked'));
+    const archive = await site.read();
+    expect(archive.candidates).toHaveLength(1);
+    await removeHistory(archive, archive.histories[0], Number.POSITIVE_INFINITY, () => {});
+    await site.until(() => reasons(restored).length === 0);
+  });
+
   test.each([true, false])('has a second history says so (restores: %s)', async (restores) => {
     const { site, ensemble } = await writing(3, restores ? [RESTORES] : []);
     const clone = await ensemble.clone('c', []).start();

@@ -82,10 +82,10 @@ function unreplacedIn({ candidates }: Archive, cluster: string): string[] {
   return others.length > 1 ? others.map(({ id }) => id) : [];
 }
 
-function obstacleIn({ candidates }: Archive, cluster: string): string | null {
-  const ids = candidates.map(({ id }) => id).join(', ');
-  if (candidates.length > 1) return `the archive has several histories: ${ids}`;
-  if (candidates.some((history) => history.cluster !== cluster))
+function obstacleIn({ retained }: Archive, cluster: string): string | null {
+  const ids = retained.map(({ id }) => id).join(', ');
+  if (retained.length > 1) return `the archive has several histories: ${ids}`;
+  if (retained.some((history) => history.cluster !== cluster))
     return `history ${ids} would be restored instead of this ensemble's`;
   return null;
 }

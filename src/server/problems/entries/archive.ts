@@ -57,10 +57,11 @@ export const ARCHIVE: Entries = {
   'archive-restore-blocked': {
     steps: [
       "Do not remove a history that is another ensemble's backup. Give this ensemble its own prefix in `quoll.archive.url` instead.",
+      'A new prefix also helps if you still need the states before a restore, or if the bucket locks its objects.',
     ],
     clients: 'No change, but if all disks were lost now, the automatic restore would not work.',
     causes:
-      '`restoreAtBootstrap` is set, and there are four causes: the archive has a second history; its only history belongs to another ensemble; it has a newer format than the server can read; or a server lacks the encryption key or read access. The histories are checked at each maintenance.',
+      '`restoreAtBootstrap` is set, and there are four causes: the archive has a second history, as it does after every restore or recovery; its only history belongs to another ensemble; it has a newer format than the server can read; or a server lacks the encryption key or read access. The histories are checked at each maintenance.',
     logsMessage: true,
     see: ['docs/reference/archive.md#histories'],
   },
@@ -139,7 +140,8 @@ export const ARCHIVE: Entries = {
   'awaiting-archive': {
     steps: [
       'If the line has the field `servers`, read the logs of those servers, and give all voters the same archive.',
-      'If the archive has data, find the newest history with `quoll archive list URL`, and run `quoll restore URL --history ID --into DATADIR` on each stopped server. To start empty, use another prefix.',
+      'If the archive has data, find the right history with `quoll archive list URL`, and run `quoll restore URL --history ID --into DATADIR` on each stopped server. The newest history may be that of a rehearsal, so check its hosts. To start empty, use another prefix.',
+      'An automatic restore does not choose among several histories. It continues once you have removed the others with `quoll archive remove URL --history ID`.',
     ],
     causes:
       "The store is unreachable, or has data that the servers may not restore by themselves. An automatic restore waits until nothing has been uploaded for 90 seconds. Bootstrap also waits for servers that cannot read their archive, or whose archive has data that this server's archive lacks.",

@@ -273,6 +273,9 @@ export class BootstrapGate implements CreationGate {
         );
       case 'refuse':
         throw unusable(archive.name, plan.what, plan.advice);
+      case 'await-choice':
+        this.log('error', BLOCKED, `${archive.name}: ${plan.what}. ${plan.advice}`);
+        return null;
       case 'wait':
         this.log('warn', WAITING, `${archive.name}: ${plan.what}. ${plan.advice}`);
         return null;
@@ -389,7 +392,7 @@ async function candidatesFor(
   request: ArchiveRequest,
   archive: Archive,
 ): Promise<ArchivedHistory[]> {
-  const { candidates, objects } = archive;
+  const { retained: candidates, objects } = archive;
   if (!request.ranStandalone || request.origin !== 'empty') return candidates;
   const areUnused = await Promise.all(candidates.map((history) => isUnused(objects, history)));
   return candidates.filter((_, i) => !areUnused[i]);
