@@ -1,9 +1,15 @@
 import { isWildcardHost } from '../../common/protocol/server-line.ts';
 import type { JaasFile } from '../security/jaas.ts';
-import { digestLogin, digestUsers } from '../security/jaas-logins.ts';
+import { digestLogin } from '../security/jaas-logins.ts';
 import type { QuorumAuthConfig, QuorumTlsConfig } from '../security/peers/config.ts';
 import { type Derivation, report } from './derivation.ts';
-import { deriveKerberosLogin, JAAS_FILE, quorumSections, withRealm } from './derive-sasl.ts';
+import {
+  deriveKerberosLogin,
+  deriveUsers,
+  JAAS_FILE,
+  quorumSections,
+  withRealm,
+} from './derive-sasl.ts';
 import { deriveTls } from './derive-tls.ts';
 import type { EnsembleConfig } from './server-config.ts';
 
@@ -70,7 +76,7 @@ export function deriveQuorumAuth(d: Derivation, jaas: JaasFile | null): QuorumAu
     return { isDialled, isRequired, credentials: { learner, server, servicePrincipal } };
   }
   const login = digestLogin(learnerSection);
-  const users = digestUsers(serverSection);
+  const users = deriveUsers(d, serverName, serverSection);
   if (login !== null && users.size > 0) {
     return { isDialled, isRequired, credentials: { learner: login, users } };
   }

@@ -12,6 +12,7 @@ const KRB5_FILE = 'java.security.krb5.conf';
 const REALM = 'java.security.krb5.realm';
 const SECTION = 'sasl.serverconfig';
 const SUPER_PASSWORD = 'SASLAuthenticationProvider.superPassword';
+const WITH_KERBEROS = 'quoll.sasl.passwordsWithKerberos';
 const RULES = 'security.auth_to_local';
 
 export function quorumSections({ settings }: Derivation): [learner: string, server: string] {
@@ -37,6 +38,20 @@ export function deriveKerberosLogin(
 
 type KerberosLogin = NonNullable<SaslConfig['kerberos']>;
 
+/** The passwords that a server section accepts. Warns of those that it ignores. */
+export function deriveUsers(
+  d: Derivation,
+  section: string,
+  entries: readonly JaasEntry[],
+): Map<string, string> {
+  const users = digestUsers(entries, d.settings.boolean(WITH_KERBEROS));
+  if (users.size < digestUsers(entries, true).size) {
+    const message = `as in ZooKeeper, the user_NAME options of section ${section} are ignored, because it configures Kerberos; remove them, or set ${WITH_KERBEROS}=true`;
+    report(d, 'warning', JAAS_FILE, message);
+  }
+  return users;
+}
+
 function jaasPath({ settings }: Derivation): string | null {
   const location = settings.text(JAAS_FILE);
   // In Java, `-Dname==path` means that no other file is consulted.
@@ -59,6 +74,7 @@ export function deriveJaasSource(
     clientSection: hasClients ? (d.settings.text(SECTION) ?? 'Server') : null,
     peerSections: hasPeers ? quorumSections(d) : null,
     superPassword: d.settings.text(SUPER_PASSWORD) ?? null,
+    passwordsWithKerberos: d.settings.boolean(WITH_KERBEROS),
   };
 }
 
@@ -105,7 +121,7 @@ export function deriveSasl(d: Derivation, jaas: JaasFile | null): SaslConfig | n
     else report(d, 'error', SECTION, `${message}; add it, or correct the name`);
     return null;
   }
-  const users = digestUsers(entries);
+  const users = deriveUsers(d, section, entries);
   const kerberos = deriveKerberosLogin(d, entries);
   const superPassword = settings.text(SUPER_PASSWORD);
   if (superPassword !== undefined) {

@@ -7,6 +7,7 @@ const PROTECTIVE_VALUES: ReadonlyMap<string, ConfigValue> = new Map<string, Conf
   ['enforce.auth.enabled', true],
   ['sessionRequireClientSASLAuth', true],
   ['allowSaslFailedClients', false],
+  ['quoll.sasl.passwordsWithKerberos', false],
   ['DigestAuthenticationProvider.enabled', false],
   ['client.portUnification', false],
   ['quoll.http.api', false],

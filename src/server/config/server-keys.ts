@@ -283,6 +283,11 @@ export interface ServerKeys {
    * false.
    */
   readonly allowSaslFailedClients?: boolean;
+  /**
+   * Accepts the `user_NAME` passwords of a JAAS section that configures Kerberos. ZooKeeper ignores
+   * them. Default: false.
+   */
+  readonly 'quoll.sasl.passwordsWithKerberos'?: boolean;
   /** SASL id that bypasses ACL checks. */
   readonly superUser?: string;
   /** Additional SASL id that bypasses ACL checks. */

@@ -6,9 +6,16 @@ export interface DigestLogin {
   readonly password: string;
 }
 
-/** The `user_NAME="password"` options of a server section, under any login module. */
-export function digestUsers(entries: readonly JaasEntry[]): Map<string, string> {
+/**
+ * The `user_NAME="password"` options of a server section, under any login module. ZooKeeper ignores
+ * them in a section for Kerberos, so those may be long forgotten, and count only on request.
+ */
+export function digestUsers(
+  entries: readonly JaasEntry[],
+  passwordsWithKerberos: boolean,
+): Map<string, string> {
   const users = new Map<string, string>();
+  if (!passwordsWithKerberos && kerberosLogin(entries) !== null) return users;
   for (const [key, password] of entries.flatMap(({ options }) => [...options])) {
     if (/^user_./.test(key)) users.set(key.slice('user_'.length), password);
   }

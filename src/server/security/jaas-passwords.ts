@@ -13,6 +13,8 @@ export interface JaasSource {
   readonly peerSections: readonly [learner: string, server: string] | null;
   /** Replaces the password of `user_super`. */
   readonly superPassword: string | null;
+  /** Passwords count in a section for Kerberos too. */
+  readonly passwordsWithKerberos: boolean;
 }
 
 export interface JaasPasswords {
@@ -26,9 +28,11 @@ export function parsePasswords(text: string, source: JaasSource): JaasPasswords 
   const sections = [clientSection ?? [], peerSections ?? []].flat();
   const file = parseJaas(text, source.properties, sections);
   const usersIn = (section: string): Map<string, string> => {
-    const users = digestUsers(file.get(section) ?? []);
+    const users = digestUsers(file.get(section) ?? [], source.passwordsWithKerberos);
     if (users.size > 0) return users;
-    throw new Error(`section ${section} has no user_NAME; turning passwords off needs a restart`);
+    throw new Error(
+      `section ${section} has no user_NAME in effect; turning passwords off needs a restart`,
+    );
   };
   const clients = clientSection === null ? null : usersIn(clientSection);
   if (superPassword !== null && clients?.has('super')) clients.set('super', superPassword);

@@ -8,6 +8,7 @@ const source = {
   clientSection: 'Server',
   peerSections: ['QuorumLearner', 'QuorumServer'] as const,
   superPassword: null,
+  passwordsWithKerberos: false,
 };
 
 const jaas = (client: string, peer: string) => `
@@ -44,4 +45,11 @@ it.each([
   await reload(text);
   expect(onChange).not.toHaveBeenCalled();
   expect(error.mock.calls[0][0].reason).toContain('empty password');
+});
+
+it('reloads passwords from a section for Kerberos only on request', () => {
+  const text = jaas('new', 'new').replace('M required', 'Krb5LoginModule required');
+  expect(() => parsePasswords(text, source)).toThrow('section Server has no user_NAME in effect');
+  const { clients } = parsePasswords(text, { ...source, passwordsWithKerberos: true });
+  expect(clients?.get('bob')).toBe('new');
 });

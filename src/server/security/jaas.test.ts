@@ -25,7 +25,7 @@ const loadJaas = (text: string, ...lines: string[]) =>
 it.each(['\n', '\r\n', '\r'])('reads a file with line ending %j', (ending) => {
   const entries = parse(SAMPLE.replaceAll('\n', ending)).get('Server') ?? [];
   expect(entries.map(({ line }) => line)).toEqual([3, 5]);
-  expect(Object.fromEntries(digestUsers(entries))).toEqual({ bob: 'Aq\t"', 'a@B': '/*;*/' });
+  expect(Object.fromEntries(digestUsers(entries, true))).toEqual({ bob: 'Aq\t"', 'a@B': '/*;*/' });
   expect(digestLogin(entries)).toEqual({ username: 'admin', password: 'a//b' });
   expect(kerberosLogin(entries)).toMatchObject({
     principal: 'zookeeper/h@R',
@@ -55,6 +55,33 @@ it('takes the default realm from java.security.krb5.realm', () => {
     quorumAuth: {
       credentials: { learner: { principal: 'zk/h@R' }, servicePrincipal: 'zkquorum/localhost@R' },
     },
+  });
+});
+
+const KERBEROS = 'x.Krb5LoginModule required keyTab=k';
+const BOTH = 'quoll.sasl.passwordsWithKerberos=true';
+
+it.each([
+  `${KERBEROS} user_super="SECRET";`,
+  `${KERBEROS}; x.DigestLoginModule required user_super="SECRET";`,
+  `x.DigestLoginModule sufficient user_super="SECRET"; ${KERBEROS};`,
+])('accepts the passwords of { %s } only on request', (entries) => {
+  const text = `Server { ${entries} };`;
+  const loaded = loadJaas(text, 'SASLAuthenticationProvider.superPassword=SECRET');
+  expect(loaded.config).toMatchObject({ sasl: { users: new Map() }, jaas: null });
+  expect(messages(loaded, 'warning').join()).toContain(BOTH);
+  expect(messages(loaded).join()).not.toContain('SECRET');
+  expect(loadJaas(text, BOTH).config).toMatchObject({
+    sasl: { users: new Map([['super', 'SECRET']]), kerberos: { keyTab: 'k' } },
+    jaas: { passwordsWithKerberos: true },
+  });
+});
+
+it("accepts a peer's password in a section for Kerberos only on request", () => {
+  const text = `QuorumServer { ${KERBEROS} user_a=b; }; QuorumLearner { M required username=a password=b; };`;
+  expect(loadJaas(text, 'quorum.auth.enableSasl=true').config).toBeNull();
+  expect(loadJaas(text, 'quorum.auth.enableSasl=true', BOTH).config).toMatchObject({
+    quorumAuth: { credentials: { users: new Map([['a', 'b']]) } },
   });
 });
 
@@ -101,7 +128,7 @@ it('reads back any quoted password', () => {
   const property = fc.property(fc.string(), (password) => {
     fc.pre(!password.includes('${'));
     const entries = parse(`S{M required user_a=${JSON.stringify(password)};};`).get('S') ?? [];
-    expect(digestUsers(entries).get('a')).toBe(password);
+    expect(digestUsers(entries, false).get('a')).toBe(password);
   });
   fc.assert(property, RUNS);
 });

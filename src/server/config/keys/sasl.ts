@@ -59,6 +59,12 @@ export const sasl: KeySection = {
       'false',
       'Lets clients continue unauthenticated after SASL fails, unless SASL is required.',
     ),
+    honoured(
+      'quoll.sasl.passwordsWithKerberos',
+      boolean,
+      'false',
+      'Accepts the `user_NAME` passwords of a JAAS section that configures Kerberos. ZooKeeper ignores them.',
+    ),
     honoured('superUser', text, null, 'SASL id that bypasses ACL checks.'),
     honoured('superUser.<x>', text, null, 'Additional SASL id that bypasses ACL checks.'),
     honoured('letAnySaslUserDoX', text, null, 'SASL ACL id that matches every SASL user.'),
