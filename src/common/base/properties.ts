@@ -46,7 +46,10 @@ const CHECK_DIRECTORY = ', and check that the result names the directory that ho
  * trims them. The text is Unicode, whereas Java reads a UTF-8 path as Latin-1 and creates a
  * directory with a different name.
  */
-export function parseProperties(text: string): ParsedProperties {
+export function parseProperties(
+  text: string,
+  trim: (text: string) => string = (padded) => padded.trim(),
+): ParsedProperties {
   const lines: PropertyLine[] = [];
   const errors: PropertiesError[] = [];
   for (const { line, text: content } of logicalLines(text)) {
@@ -61,7 +64,7 @@ export function parseProperties(text: string): ParsedProperties {
     if (key === null || value === null) {
       errors.push({ line, message: 'a \\u must be followed by four hexadecimal digits' });
     } else {
-      const parsed = { line, key: key.trim(), value: value.trim() };
+      const parsed = { line, key: trim(key), value: trim(value) };
       const hasLostBackslash = written.replace(/\\[\\:=#! u]/g, '').includes('\\');
       lines.push(hasLostBackslash ? { ...parsed, hasLostBackslash } : parsed);
     }

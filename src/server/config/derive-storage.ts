@@ -1,10 +1,12 @@
 import { type Derivation, noteDerived, raised, report } from './derivation.ts';
+import { deriveLatin1Directories } from './latin1-directories.ts';
 import type { ServerConfig } from './server-config.ts';
 
 type Storage = Pick<
   ServerConfig,
   | 'dataDir'
   | 'dataLogDir'
+  | 'latin1Directories'
   | 'dataDirAutocreate'
   | 'takeOver'
   | 'isFirstInstall'
@@ -50,6 +52,7 @@ export function deriveStorage(d: Derivation): Storage {
   return {
     dataDir,
     dataLogDir,
+    latin1Directories: deriveLatin1Directories(d),
     dataDirAutocreate: settings.boolean('datadir.autocreate'),
     takeOver: settings.text('quoll.takeOver') as ServerConfig['takeOver'],
     isFirstInstall: settings.boolean('quoll.firstInstall'),

@@ -7,6 +7,7 @@ import type { SaslConfig } from '../security/sasl/service.ts';
 import type { ClientTlsConfig } from '../security/tls/config.ts';
 import type { ArchiveConfig } from './archive-location.ts';
 import type { HttpConfig } from './http-config.ts';
+import type { Latin1Directory } from './latin1-directories.ts';
 import type { Timeouts } from './timeouts.ts';
 
 /**
@@ -51,6 +52,7 @@ export interface ServerConfig {
   readonly dataDir: string;
   /** Equal to `dataDir` unless the operator keeps the log on a disk of its own. */
   readonly dataLogDir: string;
+  readonly latin1Directories: readonly Latin1Directory[];
   /** False: a data directory that does not exist is an error, not a fresh start. */
   readonly dataDirAutocreate: boolean;
   /** Whether ZooKeeper's files in the data directories are taken over. */

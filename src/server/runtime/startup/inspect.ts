@@ -25,6 +25,7 @@ import { isFormatted } from '../../storage/superblock/superblock.ts';
 import type { Platform } from '../io.ts';
 import { isCancellable } from '../seed/cancel.ts';
 import { type FencedEnd, readFencedEnd } from '../seed/late-writes.ts';
+import { latin1DataError } from './latin1-data.ts';
 import { misplacedLinkError, temporaryTakeOverError } from './volumes.ts';
 
 /** What a start finds in the data directory. ../README.md describes each file. */
@@ -54,7 +55,7 @@ export interface DirectoryContents {
   /** Where ZooKeeper's log ended when it was taken over. */
   readonly zooKeeperEnd: FencedEnd | null;
   readonly zooKeeper: ZooKeeperFiles;
-  /** Why a take-over would miss some of ZooKeeper's data in the two directories. */
+  /** Why a new tree would miss some of the data that ZooKeeper has with this configuration. */
   readonly unloadedZooKeeperData: StorageError | null;
   /** Why the result of a take-over would be lost with the container. */
   readonly temporaryTakeOver: StorageError | null;
@@ -136,7 +137,9 @@ export async function inspectDirectory(
     file: zooKeeperFileIn(inventory),
     isInLogDirectory: inventory.files.some(({ folder }) => folder === logs),
   };
-  const unloadedZooKeeperData = misplacedZooKeeperError(inventory.files);
+  const unloadedZooKeeperData =
+    (own.isFormatted ? null : await latin1DataError(disk, config)) ??
+    misplacedZooKeeperError(inventory.files);
   const hasNoData = !own.isFormatted && zooKeeper.file === null;
   const misplaced =
     config.takeOver !== 'false' && hasNoData
