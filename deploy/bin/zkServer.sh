@@ -90,6 +90,18 @@ find_config() {
   [[ -f $config ]] || fail "$config does not exist; set ZOOCFGDIR or use --config" 2
   serve=("$QUOLL_BIN" serve "$config")
   [[ -z $ZOO_DATADIR_AUTOCREATE_DISABLE ]] || serve+=(-Ddatadir.autocreate=false)
+  if has_sourced_scripts; then export QUOLL_SCRIPTS_SOURCED=true; fi
+}
+
+# Whether load_environment has run all of the scripts that Quoll reads. Unless ZOOCFGDIR is
+# exported, Quoll reads those beside the configuration file.
+has_sourced_scripts() {
+  local file
+  [[ -n $(printenv ZOOCFGDIR) || ${config%/*}/ -ef $ZOOCFGDIR ]] || return 1
+  for file in "$ZOOCFGDIR"/{environment,zookeeper-env.sh,java.env}; do
+    # This fails for an unreadable file, and for a syntax error, at which the shell has stopped.
+    [[ ! -f $file ]] || "$BASH" -O extglob -n "$file" 2>/dev/null || return 1
+  done
 }
 
 # Quoll parses the file, so that encodings, dynamic files and JVMFLAGS mean the same as to the server.

@@ -122,6 +122,51 @@ export async function interruptedCaller() {
   }
 }
 
+/** A condition in java.env is either run by a shell, or refused. */
+export async function conditionalLogin() {
+  const root = makeDirectory("it's conditional");
+  const port = await freePort();
+  const config = `${root}/zoo.cfg`;
+  const lines = [`clientPort=${port}`, 'clientPortAddress=127.0.0.1', 'admin.enableServer=false'];
+  writeFile(config, [...lines, `dataDir=${root}/data`].join('\n'));
+  writeFile(`${root}/jaas.conf`, 'Server { M required user_app="a"; };');
+  const flags =
+    '-Djava.security.auth.login.config=jaas.conf -Dzookeeper.sessionRequireClientSASLAuth=true';
+  const script = `if [ -f "$ZOOCFGDIR/jaas.conf" ]; then\n  SERVER_JVMFLAGS="${flags}"\nfi\n`;
+  writeFile(`${root}/java.env`, script);
+  const inRoot = (...command) => ['env', '-C', root, ...command];
+  const refused = { code: 2, stderr: /java.env:2: only a shell can tell/ };
+  for (const command of ['serve', 'config', 'preflight'])
+    await assert.rejects(run([quoll, command, config]), refused);
+
+  const { stderr } = await run([quoll, 'config', config]).catch((error) => error);
+  const [advised] = /set -a;.*set \+a/.exec(stderr);
+  const check = `${advised}; "$0" config zoo.cfg --only-set`;
+  assert.match(await run(inRoot('bash', '-c', check, quoll)), /SASLAuth +true/);
+
+  // zkServer.sh vouches neither for another directory's script, nor for one that did not run.
+  const other = makeDirectory('other');
+  await assert.rejects(
+    run(['zkServer.sh', '--config', other, 'start-foreground', config]),
+    refused,
+  );
+  writeFile(`${root}/java.env`, script.replace('fi\n', ''));
+  await assert.rejects(run(['zkServer.sh', '--config', root, 'start-foreground']), refused);
+
+  writeFile(`${root}/java.env`, script);
+  const zkServer = (command) =>
+    run(inRoot('zkServer.sh', '--config', root, command), { ZOO_LOG_DIR: root });
+  try {
+    await zkServer('start');
+    await run([quoll, 'wait', '--config', config, '--timeout', '120']);
+    await assert.rejects(run([quoll, 'create', '/a', '--server', `127.0.0.1:${port}`]), {
+      stderr: /auth|SASL/i,
+    });
+  } finally {
+    await zkServer('stop');
+  }
+}
+
 export async function initializeAndCleanUp() {
   const root = makeDirectory('initialize me');
   const lines = `dataDir = ${root}/data \r\ndataLogDir: ${root}/log\r\nserver.1=a:1:2;3\r\nserver.2=b:1:2;3`;

@@ -2,7 +2,7 @@ import type { Command } from 'commander';
 import type { CommandContext } from '../command.ts';
 import { printConfig, printKeys } from '../configuration/config-command.ts';
 import { addConfigFlags } from '../configuration/flags.ts';
-import { loadProcessConfig } from '../configuration/load-config.ts';
+import { loadServerConfig } from '../configuration/load-config.ts';
 import { ambiguousPaths } from '../configuration/relative-paths.ts';
 import { printWarning } from '../terminal.ts';
 
@@ -41,7 +41,7 @@ export function registerConfig(program: Command, { terminal, setExitCode }: Comm
   const typed = addConfigFlags(command);
   command.action((file: string | undefined, options: ConfigOptions) => {
     if (options.keys === true) return printKeys(keysFormat(options), terminal);
-    const loaded = loadProcessConfig(file, typed);
+    const loaded = loadServerConfig(file, typed);
     // Not an error: zkServer.sh starts and stops a server only if this command accepts its file.
     for (const doubt of ambiguousPaths(loaded.settings)) printWarning(terminal, doubt);
     setExitCode(printConfig(loaded, options, terminal));

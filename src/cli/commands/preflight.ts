@@ -1,7 +1,8 @@
 import type { Command } from 'commander';
 import type { CommandContext } from '../command.ts';
 import { addConfigFlags } from '../configuration/flags.ts';
-import { loadUnambiguousConfig } from '../configuration/load-config.ts';
+import { loadServerConfig } from '../configuration/load-config.ts';
+import { refuseAmbiguousPaths } from '../configuration/relative-paths.ts';
 import { runPreflight } from '../migration/preflight.ts';
 import { localZooKeeperHost } from '../migration/running-zookeeper.ts';
 
@@ -48,7 +49,8 @@ export function registerPreflight(
       passwordPath: clientPasswordFile ?? null,
     };
     const clients = clientCert.map((path) => ({ ...store, path }));
-    const loaded = loadUnambiguousConfig(file, typed);
+    const loaded = loadServerConfig(file, typed);
+    refuseAmbiguousPaths(loaded.settings);
     setExitCode(await runPreflight(loaded, terminal, clients, json, localZooKeeperHost));
   });
 }

@@ -3,7 +3,7 @@ import type { ConfigProblem } from '../../server/config/problem.ts';
 import type { CommandContext } from '../command.ts';
 import { withFingerprint } from '../configuration/fingerprint.ts';
 import { addConfigFlags } from '../configuration/flags.ts';
-import { loadProcessConfig } from '../configuration/load-config.ts';
+import { loadServerConfig } from '../configuration/load-config.ts';
 import { isSameFile } from '../configuration/relative-paths.ts';
 import { serve } from '../serve/serve.ts';
 import { processHost } from '../serve/serve-host.ts';
@@ -34,7 +34,7 @@ export function registerServe(program: Command, { terminal, setExitCode }: Comma
     .addHelpText('after', HELP);
   const typed = addConfigFlags(command);
   command.action(async (file: string | undefined) => {
-    const loaded = withFingerprint(loadProcessConfig(file, typed), file);
+    const loaded = withFingerprint(loadServerConfig(file, typed), file);
     const problems = [...ignoredVariable(file), ...loaded.problems];
     setExitCode(await serve({ ...loaded, problems }, processHost(terminal)));
   });

@@ -1,6 +1,6 @@
 import { memoryBytes, readFile } from '../../common/io/node/process/machine.ts';
 import { environmentEntries } from '../../common/io/node/process/process-facts.ts';
-import { type LoadedConfig, loadConfig } from '../../server/config/load.ts';
+import { type ConfigSources, type LoadedConfig, loadConfig } from '../../server/config/load.ts';
 import type { ServerConfig } from '../../server/config/server-config.ts';
 import type { ConfigArguments } from './flags.ts';
 import { refuseAmbiguousPaths } from './relative-paths.ts';
@@ -11,7 +11,24 @@ export function loadProcessConfig(
   typed: ConfigArguments,
   read: (path: string) => string = readFile,
 ): LoadedConfig {
-  return loadConfig({
+  return loadConfig(processSources(file, typed, read));
+}
+
+/** The same for `serve`, and for a command that tells whether `serve` would start. */
+export function loadServerConfig(
+  file: string | undefined,
+  typed: ConfigArguments,
+  read: (path: string) => string = readFile,
+): LoadedConfig {
+  return loadConfig({ ...processSources(file, typed, read), startsServer: true });
+}
+
+function processSources(
+  file: string | undefined,
+  typed: ConfigArguments,
+  read: (path: string) => string,
+): ConfigSources {
+  return {
     file: file ?? null,
     readFile: read,
     environment: process.env,
@@ -19,7 +36,7 @@ export function loadProcessConfig(
     flags: typed.flags,
     memoryBytes: memoryBytes(),
     machineProperties: environmentEntries(),
-  });
+  };
 }
 
 /** The configuration of any of the file's servers, for a command that names its own target. */

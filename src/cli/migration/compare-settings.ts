@@ -6,11 +6,7 @@ import { collect } from '../../server/config/collect.ts';
 import type { ConfigKey } from '../../server/config/key.ts';
 import { keyByName } from '../../server/config/keys.ts';
 import { type ConfigProblem, formatSource } from '../../server/config/problem.ts';
-import {
-  controlsAccess,
-  isSecurityKey,
-  isUnsupportedProtection,
-} from '../../server/config/security-keys.ts';
+import { controlsAccess, hasEffect, isSecurityKey } from '../../server/config/security-keys.ts';
 import type { Setting, Settings } from '../../server/config/settings.ts';
 import { pathOfUrl } from '../../server/security/jaas-logins.ts';
 import { isSameFile } from '../configuration/relative-paths.ts';
@@ -84,7 +80,7 @@ function contradictions({ jvm, properties, lines }: ZooKeeperProcess, subject: s
 function pairsOf(zooKeeper: Settings, quoll: Settings): Pair[] {
   const keys = new Map([...zooKeeper.all(), ...quoll.all()].map(({ name, key }) => [name, key]));
   return [...keys]
-    .filter(([name, key]) => key.status === 'honoured' || isUnsupportedProtection(name))
+    .filter(([, key]) => hasEffect(key))
     .filter(([name]) => !NOT_COMPARED.test(name))
     .map(([name, key]) => ({ name, key, zooKeeper: zooKeeper.get(name), quoll: quoll.get(name) }));
 }

@@ -26,6 +26,7 @@ export function loadByCode(
   const flags = given.map(([key, value]) => ({ flag: 'options', key, text: String(value) }));
   const { config, problems } = loadConfig({
     ...surroundings,
+    startsServer: true,
     isInProcess: true,
     flags,
     environment: {},

@@ -16,6 +16,9 @@ export interface ConfigEntry {
   readonly source: SettingSource;
 }
 
+/** No set-up of ZooKeeper has such a key, so refusing an unknown one stops no take-over. */
+const OWN_KEY = /^(zookeeper\.)?(quoll|gossip)\./i;
+
 interface Candidate {
   readonly key: ConfigKey;
   readonly name: string;
@@ -114,9 +117,14 @@ function unknownKey(entry: ConfigEntry): ConfigProblem {
     const message = `no such key, so data would be left unencrypted; did you mean ${meant}?`;
     return problem(entry, 'error', message);
   }
+  if (OWN_KEY.test(name)) {
+    const meant = nearestSpelling(name, source);
+    const advice = meant === null ? 'correct or remove it' : `did you mean ${meant}?`;
+    return problem(entry, 'error', `no such key; ${advice}`);
+  }
   // JVM flags are full of properties that were never ZooKeeper's.
   const foreign =
-    source.kind === 'environment' && !/^(zookeeper|jute|znode|quoll|readonlymode)\./.test(name);
+    source.kind === 'environment' && !/^(zookeeper|jute|znode|readonlymode)\./.test(name);
   const hint = foreign ? null : nearestSpelling(name, source);
   const suggestion = hint === null ? '' : `; did you mean ${hint}?`;
   const isProtection = foreign
@@ -131,16 +139,16 @@ function unknownKey(entry: ConfigEntry): ConfigProblem {
 
 function nearestSpelling(name: string, source: SettingSource): string | null {
   const exact = CONFIG_KEYS.filter((key) => !isFamily(key));
+  const plain = name.replace(/^zookeeper\./, '');
   if (source.kind !== 'environment') {
-    const plain = name.replace(/^zookeeper\./, '');
     return nearest(
       plain,
       exact.map((key) => key.name),
     );
   }
-  const plain = name.replace(/^zookeeper\./, '');
-  const fileOnly = keyByName(plain);
-  if (fileOnly !== undefined && fileOnly.property === null) return `${plain} in zoo.cfg`;
+  const inFile = keyByName(plain);
+  if (inFile?.property === null) return `${plain} in zoo.cfg`;
+  if (inFile !== undefined && !isFamily(inFile)) return inFile.property;
   return nearest(
     name,
     exact.flatMap((key) => key.property ?? []),

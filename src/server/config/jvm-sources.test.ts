@@ -69,7 +69,6 @@ describe('java.env', () => {
     `JVMFLAGS="${FLAG}=7`,
     `if test -n "$X"; then\nJVMFLAGS=${FLAG}=7\nfi`,
     `[ -n "$X" ] &&\n export JVMFLAGS=${FLAG}=7`,
-    '. /etc/other.sh',
     `A=x\n${'A=$A$A\n'.repeat(64)}JVMFLAGS=$A`,
   ])('warns about what needs a shell (%#)', (script) => {
     expect(withScript(script).config?.maxCnxns).toBe(0);

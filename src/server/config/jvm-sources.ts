@@ -1,4 +1,3 @@
-import { errorOf } from '../../common/base/error-of.ts';
 import {
   hasInvisibleMark,
   INVISIBLE_MARK,
@@ -9,15 +8,10 @@ import type { ConfigEntry } from './collect.ts';
 import { isExporterOption, JMX_PORT_VARIABLES, type JvmVariable } from './jmx.ts';
 import { parseJvmFlags, splitWords } from './jvm-flags.ts';
 import type { ConfigProblem, SettingSource } from './problem.ts';
-import { type Environment, readShellVariables, UNKNOWN } from './shell-variables.ts';
+import { UNKNOWN } from './shell-variables.ts';
+import { type ScriptSources, scriptVariables } from './start-scripts.ts';
 
-interface JvmSources {
-  readonly file: string | null;
-  readonly readFile: (path: string) => string;
-  readonly environment: Environment;
-}
-
-// All three lists are in rising precedence, which is their order on the JVM's command line.
+// Both lists are in rising precedence, which is their order on the JVM's command line.
 const BELOW_FILE = [
   'JAVA_TOOL_OPTIONS',
   'JDK_JAVA_OPTIONS',
@@ -28,15 +22,14 @@ const BELOW_FILE = [
   '_JAVA_OPTIONS',
 ];
 const ABOVE_FILE = ['SERVER_JVMFLAGS', 'JVMFLAGS'];
-/** Debian's service reads the first; zkEnv.sh sources the others. */
-const SCRIPTS = ['environment', 'zookeeper-env.sh', 'java.env'];
+const APPLIED = [...BELOW_FILE, ...ABOVE_FILE];
 
 /** System properties that zoo.cfg overrides, in rising precedence. */
-export function entriesBelowFile(sources: JvmSources, problems: ConfigProblem[]): ConfigEntry[] {
-  const scripted = scriptVariables(sources, problems);
+export function entriesBelowFile(sources: ScriptSources, problems: ConfigProblem[]): ConfigEntry[] {
+  const scripted = scriptVariables(sources, APPLIED, problems);
   return [
     ...BELOW_FILE.flatMap((name) => entriesOf(name, sources.environment[name], problems)),
-    ...[...BELOW_FILE, ...ABOVE_FILE].flatMap((name) => {
+    ...APPLIED.flatMap((name) => {
       const found = scripted.get(name);
       if (found === undefined) return [];
       const variable = `${found.where}: ${name}`;
@@ -50,7 +43,7 @@ export function entriesBelowFile(sources: JvmSources, problems: ConfigProblem[])
 }
 
 /** System properties that override zoo.cfg, in rising precedence. */
-export function entriesAboveFile(sources: JvmSources, problems: ConfigProblem[]): ConfigEntry[] {
+export function entriesAboveFile(sources: ScriptSources, problems: ConfigProblem[]): ConfigEntry[] {
   return ABOVE_FILE.flatMap((name) => entriesOf(name, sources.environment[name], problems));
 }
 
@@ -58,8 +51,8 @@ export function entriesAboveFile(sources: JvmSources, problems: ConfigProblem[])
  * The variables that may configure JMX. The environment wins over a script, because a start script
  * that has sourced the file has evaluated all of it.
  */
-export function jvmVariables(sources: JvmSources): JvmVariable[] {
-  const scripted = scriptVariables(sources, []);
+export function jvmVariables(sources: ScriptSources): JvmVariable[] {
+  const scripted = scriptVariables(sources, APPLIED, []);
   const names = [
     ...ABOVE_FILE,
     ...BELOW_FILE,
@@ -81,56 +74,9 @@ export function jvmVariables(sources: JvmSources): JvmVariable[] {
   });
 }
 
-interface ScriptVariable {
-  readonly where: string;
-  readonly value: string;
-}
-
-function scriptVariables(
-  sources: JvmSources,
-  problems: ConfigProblem[],
-): Map<string, ScriptVariable> {
-  const found = new Map<string, ScriptVariable>();
-  if (sources.file === null) return found;
-  const { ZOOCFGDIR } = sources.environment;
-  const directory = ZOOCFGDIR || (/^(.*)[/\\]/.exec(sources.file)?.[1] ?? '.');
-  const scope: Record<string, string | undefined> = {
-    ...sources.environment,
-    ZOOCFGDIR: directory,
-  };
-  for (const script of SCRIPTS) {
-    const path = `${directory}/${script}`;
-    const text = readOptional(sources, path, problems);
-    const { variables, skippedLines } = readShellVariables(text, scope);
-    for (const [name, { value, line }] of variables) {
-      scope[name] = value;
-      found.set(name, { where: `${path}:${line}`, value });
-    }
-    for (const line of skippedLines) {
-      const message =
-        'statement ignored: only unconditional assignments are read; move its system properties to zoo.cfg';
-      problems.push(warning({ kind: 'file', path, line }, message));
-    }
-  }
-  return found;
-}
-
-function readOptional(sources: JvmSources, path: string, problems: ConfigProblem[]): string {
-  try {
-    return sources.readFile(path);
-  } catch (thrown) {
-    const error = errorOf(thrown);
-    if (error instanceof NotUtf8Error) problems.push(encodingError(error, `cannot read ${path}: `));
-    else if (!/ENOENT|ENOTDIR|no such file|not a file/.test(error.message)) {
-      problems.push(warning({ kind: 'default' }, `cannot read ${path}: ${error.message}`));
-    }
-    return '';
-  }
-}
-
 /** Not a warning, because the server would start without the script's settings, or with others. */
-function encodingError({ message }: Error, prefix = ''): ConfigProblem {
-  return { severity: 'error', source: { kind: 'default' }, key: null, message: prefix + message };
+function encodingError({ message }: Error): ConfigProblem {
+  return { severity: 'error', source: { kind: 'default' }, key: null, message };
 }
 
 function entriesOf(

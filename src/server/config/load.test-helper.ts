@@ -6,26 +6,29 @@ export const GIB: number = 1024 ** 3;
 
 export interface Given {
   readonly file?: string;
-  readonly files?: Readonly<Record<string, string>>;
+  readonly files?: Readonly<Record<string, string | Error>>;
   readonly environment?: Readonly<Record<string, string>>;
   readonly definitions?: readonly string[];
   readonly flags?: readonly FlagSetting[];
   readonly memoryBytes?: number;
+  readonly startsServer?: boolean;
 }
 
 export function load(given: Given): LoadedConfig {
-  const files: Record<string, string> = { ...given.files };
+  const files: Record<string, string | Error> = { ...given.files };
   if (given.file !== undefined) files['zoo.cfg'] = given.file;
   const sources: ConfigSources = {
     file: given.file === undefined ? null : 'zoo.cfg',
     readFile: (path) => {
       const text = files[path];
       if (text === undefined) throw new Error('no such file');
+      if (text instanceof Error) throw text;
       return text;
     },
     environment: given.environment ?? {},
     definitions: given.definitions ?? [],
     flags: given.flags ?? [],
+    startsServer: given.startsServer ?? true,
     memoryBytes: given.memoryBytes ?? 4 * GIB,
   };
   return loadConfig(sources);

@@ -23,6 +23,8 @@ export interface ConfigSources {
   readonly flags: readonly FlagSetting[];
   /** Memory of the machine or its cgroup, which some defaults are a share of. */
   readonly memoryBytes: number;
+  /** A server will start with the result, or the caller tells whether one would. */
+  readonly startsServer?: boolean;
   /** The server is a test or embedded server, for which some defaults differ. */
   readonly isInProcess?: boolean;
   /** The system properties that a JVM takes from the operating system, such as `user.name`. */

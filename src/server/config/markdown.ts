@@ -15,7 +15,8 @@ Quoll reads ZooKeeper 3.10's \`zoo.cfg\`. Sources, from highest to lowest preced
 4. The configuration file.
 5. \`-D\` system properties that \`java.env\`, \`zookeeper-env.sh\` or Debian's \`environment\` assign to a
    variable of 3 or 6. These files are read from \`ZOOCFGDIR\`, or else the directory of \`zoo.cfg\`.
-   They are never executed: conditional assignments, \`source\` and \`$(…)\` are skipped with a warning.
+   Quoll never executes them, so it skips or refuses
+   [what needs a shell](deployment.md#scripts-that-need-a-shell).
 6. \`-D\` system properties in \`_JAVA_OPTIONS\`, \`KAFKA_OPTS\`, \`KAFKA_JVM_PERFORMANCE_OPTS\`,
    \`KAFKA_HEAP_OPTS\`, \`JAVA_OPTS\`, \`JDK_JAVA_OPTIONS\` and \`JAVA_TOOL_OPTIONS\`.
 7. The defaults.
@@ -28,10 +29,15 @@ Files are UTF-8, with any line endings and an optional byte order mark. A commen
 but a key or value that is not UTF-8 is an error. In \`zoo.cfg\`, write such a character as an escape,
 such as \`\\u00e4\` for \`ä\`, which ZooKeeper reads alike. A password file must be UTF-8 throughout.
 
-An unknown key is a warning. If it looks like a security key, \`quoll status\` reports it and
-\`quoll preflight\` fails. A
-misspelling of \`quoll.archive.keyFile\` or \`gossip.keyFile\` is an error. An
-irregular value that ZooKeeper tolerates is a warning that names the value used:
+ZooKeeper reads the file as Latin-1, so a \`dataDir\` or \`dataLogDir\` with UTF-8 outside ASCII names
+another directory there. If that directory has ZooKeeper's data, a server without data of its own
+refuses to start, and prints the line that names it.
+
+An unknown key that begins with \`quoll.\` or \`gossip.\` is an error, and so is any other misspelling of
+\`quoll.archive.keyFile\` or \`gossip.keyFile\`. Other unknown keys are warnings. If one looks like a
+security key, \`quoll status\` reports it and \`quoll preflight\` fails.
+
+An irregular value that ZooKeeper tolerates is a warning that names the value used:
 
 | Value | Read as |
 | --- | --- |

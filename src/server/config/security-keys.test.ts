@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { PROMETHEUS_METRICS } from './keys/http.ts';
-import { configOf, load, warningsOf } from './load.test-helper.ts';
+import { CONFIG_KEYS } from './keys.ts';
+import { configOf, errorsOf, load, messages, warningsOf } from './load.test-helper.ts';
 
 it.each([
   'ssl.server.keyStore.location',
@@ -37,12 +38,54 @@ it.each(['gossip.keyFile', 'zookeeper.gossip.keyFile', 'quoll.archive.keyFile'])
   },
 );
 
-it.each(['quoll.archive.profile', 'quoll.archive.caFile', 'ssl.keyFile'])(
+it.each(['archive.profile', 'archive.caFile', 'ssl.keyFile'])(
   'does not take %s for a key file',
   (key) => {
     expect(warningsOf(`${key}=x`)).toEqual([expect.stringContaining('no such key, ignored')]);
   },
 );
+
+describe("Quoll's own keys", () => {
+  const file = 'dataDir=/d';
+  const own = CONFIG_KEYS.filter(({ name }) => /^(quoll|gossip)\./.test(name));
+  const sourcesOf = (line: string) => [
+    { file: `${file}\n${line}` },
+    { file, definitions: [line] },
+    { file, environment: { JVMFLAGS: `-D${line}` } },
+    { file, environment: { KAFKA_OPTS: `-D${line}` } },
+    { file, files: { './java.env': `JVMFLAGS=-D${line}` } },
+  ];
+
+  it('are errors when they are misspelt, in every source', () => {
+    expect(own.length).toBeGreaterThan(30);
+    const typos = own.flatMap(({ name }) => [`${name}x`, `zookeeper.${name}x`, name.toUpperCase()]);
+    for (const typo of typos) {
+      for (const given of sourcesOf(`${typo}=1`)) {
+        expect(messages(load(given), 'error').join(), typo).toContain(`${typo}: no such key`);
+      }
+    }
+  });
+
+  it('are obeyed in a variable, or refused with the spelling that works there', () => {
+    for (const { name, property } of own) {
+      if (property === name) continue;
+      const loaded = load({ file, environment: { JVMFLAGS: `-D${name}=1` } });
+      expect(messages(loaded, 'error').join(), name).toMatch(
+        new RegExp(`did you mean (${property}|${name} in zoo.cfg)\\?`),
+      );
+    }
+  });
+
+  it('get a suggestion', () => {
+    expect(errorsOf('quoll.archive.uri=/backup')).toEqual([
+      'zoo.cfg:2: quoll.archive.uri: no such key; did you mean quoll.archive.url?',
+    ]);
+  });
+
+  it.each(['quollish', 'gossiping.port', 'my.quoll.note'])('do not include %s', (name) => {
+    expect(errorsOf(`${name}=1`)).toEqual([]);
+  });
+});
 
 it("does not say so of other keys, or of the flags of ZooKeeper's client", () => {
   const JVMFLAGS = '-Dzookeeper.sasl.client=false -Dzookeeper.client.secure=true -Dssl.other=1';

@@ -1,4 +1,5 @@
 import { distance as editDistance } from 'fastest-levenshtein';
+import type { ConfigKey } from './key.ts';
 import type { ConfigProblem } from './problem.ts';
 
 /** The families of keys that protect something, in any case and with or without their prefix. */
@@ -20,7 +21,7 @@ const SECURITY_KEY = new RegExp(
     'quorum\\.auth',
     '\\w+AuthenticationProvider',
     'admin\\.',
-    'quoll\\.http\\.',
+    'quoll\\.(http|sasl)\\.',
     'metricsProvider\\.(ssl|https)',
   ].join('|')})`,
   'i',
@@ -52,8 +53,9 @@ export function controlsAccess(name: string): boolean {
   return !ADMIN_TUNING.test(name) && (isSecurityKey(name) || ACCESS.test(name));
 }
 
-export function isUnsupportedProtection(name: string): boolean {
-  return UNSUPPORTED_PROTECTION.test(name);
+/** Whether a server would obey the key, or report that it lacks the protection. */
+export function hasEffect({ name, status }: ConfigKey): boolean {
+  return status === 'honoured' || UNSUPPORTED_PROTECTION.test(name);
 }
 
 export function ignoredSecurityKeys(problems: readonly ConfigProblem[]): string[] {

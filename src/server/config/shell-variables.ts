@@ -4,6 +4,8 @@ export type Environment = Readonly<Record<string, string | undefined>>;
 
 /** Marks the part of a value that only running the script would reveal. */
 export const UNKNOWN = '\0';
+/** Marks a part that a skipped statement may have changed. No variable's value has it. */
+const DOUBTFUL = '\x01';
 
 export interface ShellVariable {
   readonly value: string;
@@ -11,10 +13,24 @@ export interface ShellVariable {
   readonly line: number;
 }
 
+/** A statement, or a part of one, whose effect only a shell would know. */
+export interface SkippedText {
+  readonly line: number;
+  readonly kind: 'statement' | 'source' | 'expansion';
+  /** Its words, each with the values of its variables. An assignment begins with `NAME=`. */
+  readonly texts: readonly string[];
+}
+
 export interface ShellScript {
   readonly variables: ReadonlyMap<string, ShellVariable>;
-  /** Lines of statements that may set system properties but could not be evaluated. */
-  readonly skippedLines: readonly number[];
+  readonly skipped: readonly SkippedText[];
+}
+
+/** The variables that the scripts of one shell share. */
+export interface ShellScope {
+  readonly values: Map<string, string | undefined>;
+  /** The names that a skipped statement assigns. */
+  readonly doubtful: Set<string>;
 }
 
 interface Statement {
@@ -34,31 +50,66 @@ const TOKEN = new RegExp(
 const IN_QUOTES = new RegExp(`${SUBSTITUTION}|\\$\\w+|\\\\[$\`"\\\\\\n]`, 'gs');
 const OUTSIDE_QUOTES = new RegExp(`${SUBSTITUTION}|${QUOTED}|\\$\\w+|\\\\.|["']`, 'gs');
 const ASSIGNMENT = /^([A-Za-z_]\w*)(\+?)=(.*)$/s;
+const SUBSTITUTIONS = new RegExp(SUBSTITUTION, 'gs');
+/** What may stand before the name of a command. */
+const BEFORE_COMMAND =
+  /^(if|elif|then|else|while|until|do|!|command|builtin|function|\w+=.*)$|[){]$/s;
 
-/** Evaluates the unconditional assignments of a shell script without executing anything. */
-export function readShellVariables(text: string, environment: Environment): ShellScript {
+/**
+ * Evaluates the unconditional assignments of a shell script without executing anything, and adds
+ * them to the scope.
+ */
+export function readShellVariables(text: string, scope: ShellScope): ShellScript {
   const variables = new Map<string, ShellVariable>();
-  const skippedLines: number[] = [];
-  const scope = new Map(Object.entries(environment));
+  const skipped: SkippedText[] = [];
   for (const { words, line, isConditional } of statementsOf(text)) {
     const command = words[0] ?? '';
     const isDeclaration = /^(export|declare|readonly|unset)$/.test(command);
     const isPlain = (word: string): boolean =>
       ASSIGNMENT.test(word) || (isDeclaration && /^(-x|\w+)$/.test(word));
     if (isConditional || !words.every(isPlain)) {
-      if (words.some((word) => /-D|JVMFLAGS\+?=|^(source|\.)$/.test(word))) skippedLines.push(line);
+      const kind = sourcesFile(words) ? 'source' : 'statement';
+      skipped.push({ line, kind, texts: words.map((word) => withValues(word, scope)) });
+      for (const [, name = ''] of words.join(' ').matchAll(/(?:^|[ ){])(\w+)[+:]?=/g))
+        scope.doubtful.add(name);
       continue;
     }
     for (const word of words) {
       const [, name, append, raw = ''] =
         ASSIGNMENT.exec(command === 'unset' ? `${word}=` : word) ?? [];
       if (name === undefined) continue;
-      const value = expand(append === '+' ? `\${${name}}${raw}` : raw, OUTSIDE_QUOTES, scope);
-      scope.set(name, value);
+      const marked = expand(append === '+' ? `\${${name}}${raw}` : raw, OUTSIDE_QUOTES, scope);
+      const texts = unevaluatedParts(raw, marked, scope);
+      if (texts.length > 0)
+        skipped.push({ line, kind: 'expansion', texts: [`${name}= ${texts.join(' ')}`] });
+      const value = marked.replaceAll(DOUBTFUL, '');
+      scope.values.set(name, value);
+      if (value === marked) scope.doubtful.delete(name);
+      else scope.doubtful.add(name);
       variables.set(name, { value, line });
     }
   }
-  return { variables, skippedLines };
+  return { variables, skipped };
+}
+
+function sourcesFile(words: readonly string[]): boolean {
+  const isSource = (word: string): boolean => /(^|\))\\?(source|\.)$/.test(word);
+  const rest = words[0] === 'case' ? words.slice(3) : words;
+  return isSource(rest.find((word) => !BEFORE_COMMAND.test(word)) ?? '');
+}
+
+function withValues(text: string, { values }: ShellScope): string {
+  const names = new Set([...text.matchAll(/\$\{?(\w+)/g)].map(([, name = '']) => name));
+  return [text, ...[...names].map((name) => values.get(name) ?? '')].join(' ');
+}
+
+/** The substitutions of an assignment that need a shell, and the words that depend on one. */
+function unevaluatedParts(raw: string, value: string, scope: ShellScope): string[] {
+  const substitutions = (raw.match(SUBSTITUTIONS) ?? [])
+    .filter((part) => value.includes(UNKNOWN) && expandPart(part, scope).includes(UNKNOWN))
+    .map((part) => withValues(part, scope));
+  const words = value.split(/\s+/).filter((one) => one.includes(UNKNOWN) || one.includes(DOUBTFUL));
+  return [...substitutions, ...words];
 }
 
 function* statementsOf(text: string): Iterable<Statement> {
@@ -90,9 +141,7 @@ function depthChange(words: readonly string[]): number {
   return /^(if|for|while|until|case)$/.test(keyword) || opensGroup ? 1 : 0;
 }
 
-type Scope = ReadonlyMap<string, string | undefined>;
-
-function expand(text: string, pattern: RegExp, scope: Scope): string {
+function expand(text: string, pattern: RegExp, scope: ShellScope): string {
   let length = 0;
   return text.replace(pattern, (part) => {
     const value = expandPart(part, scope);
@@ -101,7 +150,7 @@ function expand(text: string, pattern: RegExp, scope: Scope): string {
   });
 }
 
-function expandPart(part: string, scope: Scope): string {
+function expandPart(part: string, scope: ShellScope): string {
   // An unterminated quote.
   if (part.length === 1) return UNKNOWN;
   if (part.startsWith("'")) return part.slice(1, -1);
@@ -109,7 +158,9 @@ function expandPart(part: string, scope: Scope): string {
   if (part.startsWith('\\')) return part === '\\\n' ? '' : part.slice(1);
   const [, name, operator, fallback = ''] = /^\$\{?(\w+)(?:(:?[-=])(.*)\}|\}?)$/s.exec(part) ?? [];
   if (name === undefined) return UNKNOWN;
-  const value = scope.get(name);
+  const value = scope.values.get(name);
   const isMissing = value === undefined || (value === '' && operator?.startsWith(':') === true);
-  return isMissing ? expand(fallback, OUTSIDE_QUOTES, scope) : value;
+  const result = isMissing ? expand(fallback, OUTSIDE_QUOTES, scope) : value;
+  // A list of options may gain some, and the skipped statement shows which.
+  return scope.doubtful.has(name) && !result.includes('-D') ? result + DOUBTFUL : result;
 }

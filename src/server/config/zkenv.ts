@@ -6,7 +6,7 @@
 import { collect } from './collect.ts';
 import { parseJvmFlags } from './jvm-flags.ts';
 import type { ConfigProblem, SettingSource } from './problem.ts';
-import { CHECK_REVOCATION, controlsAccess, isUnsupportedProtection } from './security-keys.ts';
+import { CHECK_REVOCATION, controlsAccess, hasEffect } from './security-keys.ts';
 import type { ServerConfig } from './server-config.ts';
 import type { Settings } from './settings.ts';
 import type { Environment } from './shell-variables.ts';
@@ -36,7 +36,7 @@ export function reviewZkEnv(
   if (revocation !== undefined) entries.unshift({ ...revocation, name: 'zookeeper.ssl.crl' });
   const ignored: string[] = [];
   for (const { key, name, text } of collect(entries, []).all()) {
-    if (key.status !== 'honoured' && !isUnsupportedProtection(name)) continue;
+    if (!hasEffect(key)) continue;
     const used = settings.get(name);
     if (text === (used?.text ?? key.default)) continue;
     const variable = used?.source.kind === 'environment' ? used.source.variable : '';

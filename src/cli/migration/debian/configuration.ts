@@ -11,7 +11,7 @@ import { replaceFile, syncDirectory } from '../../../common/io/node/files/replac
 import { readFile } from '../../../common/io/node/process/machine.ts';
 import type { LoadedConfig } from '../../../server/config/load.ts';
 import type { ServerConfig } from '../../../server/config/server-config.ts';
-import { loadProcessConfig } from '../../configuration/load-config.ts';
+import { loadProcessConfig, loadServerConfig } from '../../configuration/load-config.ts';
 import { invalidFile } from '../../defaults/options.ts';
 import { InvocationError } from '../../exit-code.ts';
 import { asUser, isPurged, type Machine, mayAccess } from './machine.ts';
@@ -142,7 +142,7 @@ async function checkNewConfig(machine: Machine, files: readonly NewFile[]): Prom
     const bytes = contents.get(join(path));
     return bytes === undefined ? readFile(path) : decodeConfiguration(bytes);
   };
-  const loaded = await asUser(quoll.user, () => loadProcessConfig(file, NO_ARGUMENTS, read));
+  const loaded = await asUser(quoll.user, () => loadServerConfig(file, NO_ARGUMENTS, read));
   const paths = [...loaded.settings.all()]
     .filter(({ name }) => name !== 'dataDir' && name !== 'dataLogDir')
     .map(({ text }) => text.replace(/^=|^file:(\/\/)?/, ''))
