@@ -45,6 +45,17 @@ it.each(ROUTES)('%s hashes every explicit password, and no explicit hash', async
   ]);
 });
 
+it.each(ROUTES)('%s refuses a password that --auth-file would change', async (route) => {
+  const { write, store, storedBy } = await start();
+  for (const entry of [digest('ann', { password: 'pw ' }), digest('ann:pw ')]) {
+    const { status, json } = await write(route, [entry]);
+    expect([status, json.code]).toEqual([400, 'invalidACL']);
+    await store(digestOf('ann', 'pw '), digestOf('bob', 'pw'));
+    await write('remove', [entry]);
+    expect(await storedBy('remove')).toEqual([digestOf('bob', 'pw')]);
+  }
+});
+
 it.each(ROUTES)('%s takes an ambiguous id only beside a usable one', async (route) => {
   const { zk, write, storedBy } = await start();
   const before = await zk.exists('/a');

@@ -53,7 +53,7 @@ const EXPLANATIONS = new Map<number, string>([
   [Err.nodeExists, 'use quoll set to change its data'],
   [Err.notEmpty, 'the znode has children; use --recursive to delete them too'],
   [Err.badVersion, 'its data version differs from --if-version'],
-  [Err.noAuth, 'the ACL or the tenant policy denies it; see the connection options in --help'],
+  [Err.noAuth, 'the ACL or the tenant policy denies it'],
 ]);
 
 function describe(error: Error): string {
