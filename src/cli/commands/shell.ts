@@ -67,13 +67,13 @@ export function registerShell(program: Command, context: CommandContext): void {
     });
 }
 
-async function runShell(
-  words: readonly string[],
+function createShell(
   args: ShellArguments,
   logins: Logins,
   settings: ShellSettings,
   { terminal, stdio = process }: CommandContext,
-): Promise<number> {
+  output: StandardOutput,
+): Shell {
   const options = {
     sessionTimeoutMs: args.timeout,
     connectTimeoutMs: args.timeout,
@@ -83,9 +83,8 @@ async function runShell(
     maxRequestBytes: args.maxRequestBytes,
     maxFrameBytes: REPLY_BYTES_MAX,
   };
-  const output = new StandardOutput(stdio.stdout);
   let { connection } = settings;
-  const shell = new Shell(args.server, {
+  return new Shell(args.server, {
     output,
     terminal,
     connect: async (servers) => {
@@ -109,6 +108,18 @@ async function runShell(
         { maxRequestBytes: args.maxRequestBytes, home: logins.home },
       ),
   });
+}
+
+async function runShell(
+  words: readonly string[],
+  args: ShellArguments,
+  logins: Logins,
+  settings: ShellSettings,
+  context: CommandContext,
+): Promise<number> {
+  const { stdio = process } = context;
+  const output = new StandardOutput(stdio.stdout);
+  const shell = createShell(args, logins, settings, context, output);
   const isInteractive = stdio.stdin.isTTY && output.isTerminal;
   output.line(`Connecting to ${args.server}`);
   if (words.length === 0) {

@@ -42,7 +42,8 @@ export async function refuseUnfinished(disk: Disk, dataDir: string): Promise<voi
 
 export function unfinishedError(dataDir: string, command: string): StorageError {
   // The marker of `quoll recover` has the word `rescue`.
-  const what = `"${commandText`quoll ${command.replace('rescue', 'recover')}`}" did not finish writing this directory`;
+  const names = command.replace('rescue', 'recover').split('|');
+  const what = `${names.map((name) => `"${commandText`quoll ${name}`}"`).join(' or ')} did not finish writing this directory`;
   const advice = `Run it again, into this directory or another one. ${startEmptyAdvice(dataDir)}`;
   return new StorageError('foreign', dataDir, -1, -1, what, advice);
 }
