@@ -19,8 +19,16 @@ const SERVER = 'quorum.auth.serverRequireSasl';
 const VERIFICATION = 'ssl.quorum.hostnameVerification';
 
 /** Whether peers need a cluster key, a certificate or SASL credentials. */
-export function authenticatesPeers({ settings }: Derivation): boolean {
-  if (settings.text('gossip.keyFile') !== undefined) return true;
+export function authenticatesPeers(d: Derivation): boolean {
+  return d.settings.text('gossip.keyFile') !== undefined || requiresCertificateOrLogin(d);
+}
+
+/** A key file does not count, because its line `plain` can admit peers without a key. */
+export function trustsAllPeers(d: Derivation): boolean {
+  return d.settings.boolean('gossip.insecure') || requiresCertificateOrLogin(d);
+}
+
+function requiresCertificateOrLogin({ settings }: Derivation): boolean {
   const requiresTls = settings.boolean('sslQuorum') && !settings.boolean('portUnification');
   const requiresCertificate = requiresTls && settings.text('ssl.quorum.clientAuth') === 'need';
   return requiresCertificate || settings.boolean(SERVER);

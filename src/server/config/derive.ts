@@ -6,7 +6,7 @@ import { deriveGossip, deriveKeyFile, derivePeersOnLoopback } from './derive-gos
 import { deriveHttp } from './derive-http.ts';
 import { deriveJoin } from './derive-join.ts';
 import { deriveClientPort, deriveLimits, deriveSessions } from './derive-network.ts';
-import { authenticatesPeers, deriveQuorumTls } from './derive-quorum-security.ts';
+import { authenticatesPeers, deriveQuorumTls, trustsAllPeers } from './derive-quorum-security.ts';
 import { deriveSecurity } from './derive-security.ts';
 import { deriveStorage } from './derive-storage.ts';
 import { deriveClientTls, keepsSecurePortClosed } from './derive-tls.ts';
@@ -53,6 +53,7 @@ export function deriveConfig(
     keyFile: deriveKeyFile(d),
     quorumTls: deriveQuorumTls(d, ensemble),
     authenticatesPeers: authenticatesPeers(d),
+    trustsAllPeers: trustsAllPeers(d),
     peersOnLoopback: derivePeersOnLoopback(d, ensemble),
     join: deriveJoin(d, shared),
     ...deriveClientPort(d, own),

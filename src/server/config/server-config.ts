@@ -30,6 +30,8 @@ export interface ServerConfig {
   readonly quorumAuth: QuorumAuthConfig | null;
   /** Peers need a cluster key, a certificate or SASL credentials. */
   readonly authenticatesPeers: boolean;
+  /** Any peer that can connect gets data: it has passed TLS or SASL, or `gossip.insecure` is set. */
+  readonly trustsAllPeers: boolean;
   /** The quorum and gossip ports may be bound to loopback addresses only. */
   readonly peersOnLoopback: boolean;
   /** The settings of a dynamic observer. */

@@ -508,8 +508,10 @@ export interface ServerKeys {
    */
   readonly 'gossip.address'?: string;
   /**
-   * `true` lets a server without a server line gossip on a non-loopback address without a key.
-   * Anyone who can reach the port can then read and forge data. Default: false.
+   * Applies to non-loopback addresses without a cluster key, quorum TLS or quorum SASL. `true` lets
+   * this server run as a dynamic observer, and makes it give its data to dynamic observers and to
+   * servers that it does not list. Anyone who can reach its quorum or gossip port can then read and
+   * forge data. Default: false.
    */
   readonly 'gossip.insecure'?: boolean;
   /** Client port: Key store file. */
