@@ -80,12 +80,26 @@ export async function templates() {
     assert.deepEqual(env.at(-1).value.match(/(?<=^quoll\.applyServerLines=).*/gm), modes);
   }
 
+  const keyless = { observers: { replicaCount: 1 }, peerEncryption: { enabled: false } };
+  for (const [values, settings] of [
+    [{ observers: keyless.observers }, null],
+    [keyless, ['true']],
+    [{ ...keyless, config: { 'gossip.insecure': true } }, ['true']],
+    [{ ...keyless, config: { sslQuorum: true, gossip: { insecure: false } } }, ['false']],
+  ]) {
+    const objects = await render(values);
+    for (const kind of ['StatefulSet', 'Deployment']) {
+      const lines = containerOf(objects, kind).env.at(-1);
+      assert.deepEqual(lines.value.match(/(?<=^gossip\.insecure=).*/gm), settings);
+    }
+  }
+
   for (const [values, message] of [
     [{ image: {} }, /set image.repository/],
     [{ replicaCount: 0 }, /replicaCount/],
     [{ replicas: 5 }, /replicas/],
     [{ config: { reconfigEnabled: true } }, /managed by the chart/],
-    [{ observers: { replicaCount: 1 }, peerEncryption: { enabled: false } }, /observers need/],
+    [{ ...keyless, config: { gossip: { insecure: false } } }, /observers need/],
   ]) {
     await assert.rejects(render(values), message);
   }

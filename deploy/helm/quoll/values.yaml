@@ -26,6 +26,7 @@ ports:
 peerEncryption:
   # Pods with and without a key cannot communicate. To change this in a running ensemble, use
   # existingSecret and follow "Enable encryption without downtime" in docs/operating/security.md.
+  # If false, the chart sets gossip.insecure=true: any host that reaches the pods can get all data.
   enabled: true
   # A Secret with the entry gossip.keys. If empty, the chart generates one and reuses it.
   # Set it with Argo CD or helm template, which would generate another key at each run.

@@ -73,10 +73,14 @@ secureClientPort={{ $ports.tls }}
 ssl.keyStore.location=/secrets/tls/{{ .Values.clientTls.keyStore }}
 ssl.trustStore.location=/secrets/tls/{{ .Values.clientTls.trustStore }}
 {{- end }}
+{{- $properties := include "quoll.properties" (list "" .Values.config) }}
 {{- if .Values.peerEncryption.enabled }}
 gossip.keyFile=/secrets/peers/gossip.keys
+{{- else if not (regexMatch "(?m)^gossip[.](insecure|keyFile)=" $properties) }}
+{{- /* A new pod must serve before the rollout restarts the others, whose files do not list it yet. */}}
+gossip.insecure=true
 {{- end }}
-{{- include "quoll.properties" (list "" .Values.config) }}
+{{- $properties }}
 {{- end }}
 
 {{/*

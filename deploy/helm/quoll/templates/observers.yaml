@@ -1,6 +1,6 @@
 {{- if .Values.observers.replicaCount }}
 {{- if not (regexMatch "(?m)^(gossip.keyFile=|(gossip.insecure|sslQuorum|quorum.auth.serverRequireSasl)=true)" (include "quoll.config" .)) }}
-{{- fail "observers need peerEncryption.enabled, or quorum TLS, quorum SASL or gossip.insecure in config" }}
+{{- fail "observers need peerEncryption.enabled, quorum TLS or quorum SASL while config switches gossip.insecure off" }}
 {{- end }}
 apiVersion: apps/v1
 kind: Deployment
