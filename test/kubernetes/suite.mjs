@@ -7,6 +7,7 @@ import { testWithReport } from '../lib/report.mjs';
 import { chosen, removeOnSuccess } from '../lib/testing.mjs';
 import { startControlPlane } from './lib/control-plane.mjs';
 import { Site } from './lib/site.mjs';
+import * as growth from './scenarios/growth.mjs';
 import { keys } from './scenarios/keys.mjs';
 import * as manifests from './scenarios/manifests.mjs';
 import { prometheus } from './scenarios/monitoring.mjs';
@@ -14,7 +15,15 @@ import * as otherImages from './scenarios/other-images.mjs';
 import * as rollouts from './scenarios/rollouts.mjs';
 import * as values from './scenarios/values.mjs';
 
-const SCENARIOS = { ...rollouts, ...manifests, prometheus, ...otherImages, ...values, keys };
+const SCENARIOS = {
+  ...rollouts,
+  ...manifests,
+  prometheus,
+  ...otherImages,
+  ...growth,
+  ...values,
+  keys,
+};
 const LONG = [
   'scaling',
   'scaleParallel',
