@@ -28,6 +28,8 @@ export interface SimClusterOptions {
   readonly gossip: boolean;
   /** Encrypts all traffic between servers. */
   readonly sealed?: boolean;
+  /** A `Deployer` adds and removes servers. */
+  readonly deploys?: boolean;
 }
 
 /** Three voters with exact clocks and honest disks. */
@@ -105,10 +107,13 @@ export class SimCluster {
     this.testbed = testbed;
     const options = { ...DEFAULTS, ...given };
     const { size, observers, spares, gossip } = options;
+    // The workloads protect znodes, and use servers that the other files do not list.
+    const hasUnlisted = spares > 0 || (options.joined ?? 0) > 0 || options.deploys === true;
     const lines = [
       ...options.lines,
       ...(gossip ? [] : ['gossip.enabled=false']),
       ...(options.sealed ? [`gossip.keyFile=${KEY_FILE}`] : []),
+      ...(hasUnlisted && !options.sealed ? ['gossip.insecure=true'] : []),
     ];
     this.options = options;
     this.lines = lines;
@@ -129,7 +134,7 @@ export class SimCluster {
     this.joined = Array.from({ length: options.joined ?? 0 }, (_, i) => {
       const id = JOINED_ABOVE + i;
       const name = `o${i + 1}`;
-      const own = [through, 'gossip.insecure=true', 'gossip.port=3888', `gossip.address=${name}`];
+      const own = [through, 'gossip.port=3888', `gossip.address=${name}`];
       return testbed.addServer(id, { ...this.machineOptions(id, own), name });
     });
   }

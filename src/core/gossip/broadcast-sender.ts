@@ -41,9 +41,10 @@ export class BroadcastSender {
     }
   }
 
-  /** Starts feeding a neighbour whose log ends at `slot`, if the fanout limit allows. */
+  /** Starts feeding a neighbour whose log ends at `slot`, if it may read and the fanout allows. */
   begin(neighbour: Neighbour, slot: number): boolean {
-    if (!neighbour.feeds && this.fanout >= this.fanoutMax) {
+    const isFull = !neighbour.feeds && this.fanout >= this.fanoutMax;
+    if (isFull || !this.mayRead(neighbour.id)) {
       this.say(neighbour);
       return false;
     }
@@ -83,10 +84,15 @@ export class BroadcastSender {
     const { core, tail } = this;
     const member = core.memberTable.find(to);
     const { entries, round } = tail.from(slot, GOSSIP_CHUNK_BYTES);
-    if (member === undefined || entries.length === 0) return tail.last;
+    if (member === undefined || entries.length === 0 || !this.mayRead(to)) return tail.last;
     const message: Push = { type: 'push', round, isFeed, entries };
     core.send(to, member.meta.address, message, true);
     return slot + entries.length - 1;
+  }
+
+  private mayRead(id: MemberId): boolean {
+    const { options, memberTable } = this.core;
+    return options.mayRead?.(memberTable.find(id)?.meta.address ?? '') ?? true;
   }
 
   onWant(from: MemberId, { slot, feed }: Want): void {

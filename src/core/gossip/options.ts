@@ -91,6 +91,8 @@ export interface GossipOptions {
   readonly anchor: Anchor;
   /** Recomputes an entry's hash over its predecessor's, its slot and its body. */
   readonly hasValidHash: (entry: BroadcastEntry) => boolean;
+  /** Whether entries may be sent to this address. Default: to all. */
+  readonly mayRead?: ((address: string) => boolean) | undefined;
   /** From 0 up to, but not including, 1. */
   readonly random: () => number;
   /** Probes count from here. Default: 0. */

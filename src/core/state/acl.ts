@@ -25,6 +25,8 @@ export class Acl {
   readonly anyonePerms: number;
   /** Exactly world:anyone with all permissions, which nearly every znode has. */
   readonly open: boolean;
+  /** An anonymous client may not read a znode with this ACL. An empty ACL allows everything. */
+  readonly isPrivate: boolean;
   readonly hashHigh: number;
   readonly hashLow: number;
 
@@ -38,6 +40,7 @@ export class Acl {
     }
     this.anyonePerms = anyonePerms;
     this.open = entries.length === 1 && anyonePerms === Perm.all;
+    this.isPrivate = entries.length > 0 && (anyonePerms & Perm.read) === 0;
     this.hashHigh = hashBytes(LANE_HIGH, this.encoded);
     this.hashLow = hashBytes(LANE_LOW, this.encoded);
   }
@@ -112,6 +115,7 @@ export class AclTable {
   /** Inside a transaction: the ids used (positive) and released (negative) so far. */
   private readonly journal: number[] = [];
   private journaling = false;
+  private privateCount = 0;
 
   constructor() {
     this.open = new Acl([{ perms: Perm.all, scheme: 'world', id: 'anyone' }]);
@@ -124,6 +128,11 @@ export class AclTable {
   /** Distinct ACLs. */
   get size(): number {
     return this.byId.length - 1 - this.freeIds.length;
+  }
+
+  /** Whether any znode has an ACL that `isPrivate`. */
+  get hasPrivate(): boolean {
+    return this.privateCount > 0;
   }
 
   /** An ACL's memory, divided among its znodes. */
@@ -249,6 +258,7 @@ export class AclTable {
     this.uses[id] = 0;
     this.byKey[acl.key] = acl;
     this.bytesUsed += heapBytesOf(acl);
+    if (acl.isPrivate) this.privateCount++;
     acl.id = id;
   }
 
@@ -259,6 +269,7 @@ export class AclTable {
     this.byId[id] = null;
     this.freeIds.push(id);
     this.bytesUsed -= heapBytesOf(acl);
+    if (acl.isPrivate) this.privateCount--;
     acl.id = 0;
   }
 }

@@ -13,6 +13,7 @@ import type { SessionId } from '../../server/replica/sessions/session-ids.ts';
 import { requestCutover } from '../../server/runtime/seed/preload.ts';
 import { fencePath } from '../../server/storage/directory/zookeeper-fence.ts';
 import type { Bucket } from '../archive/bucket.ts';
+import { SimCiphers } from '../ciphers.ts';
 import { CLIENT_PORT } from '../config.ts';
 import type { ServerSetup, SimServer } from '../server.ts';
 import { PLATFORM, realClient } from '../testbed.test-helper.ts';
@@ -61,6 +62,7 @@ export class Migration extends Testbed {
           reload: async () => {},
           close: async () => {},
         },
+        ciphers: new SimCiphers(PLATFORM.checksums),
         bucketOf: () => this.bucket as Bucket,
         probeWriters: async (path) => this.writersOf(path),
         readServerLines: async () => serverLinesIn(this.fileOf(id)),

@@ -253,14 +253,15 @@ it.each([
   [2, 1_500_000],
   [3, 0],
 ])('the feature level waits for an old observer that joined server %i', async (through, gapUs) => {
-  const scene = await ensemble(THREE);
+  const insecure = 'gossip.insecure=true';
+  const scene = await ensemble(THREE, [insecure]);
   await scene.electedMeanwhile();
-  const join = files([], `gossip.join=s${through}:2888`, 'gossip.insecure=true');
+  const join = files([], `gossip.join=s${through}:2888`, insecure);
   scene.start(4, join);
   await scene.follow(...THREE, 4);
   scene.level = LEVEL_NEXT;
   for (const id of [...THREE, ...THREE]) {
-    scene.start(id, files(THREE));
+    scene.start(id, files(THREE, insecure));
     await scene.world.run(gapUs);
   }
   await scene.world.run(12_000_000);

@@ -88,6 +88,14 @@ export class PeerAddressBook {
     return [...this.logged(id), ...this.inFiles(id)].some((one) => sameAddress(one, address));
   }
 
+  /** True if the files or the log have a line for the server. */
+  hasLineFor(id: number): boolean {
+    const { files, membership } = this.options;
+    return [...files, ...this.edited, ...(membership()?.members ?? [])].some(
+      (one) => one.id === id,
+    );
+  }
+
   /** The addresses in this server's own line, as `host:port`. */
   get own(): string[] {
     return addressTexts(addressesOf(this.options.files, this.options.serverId));

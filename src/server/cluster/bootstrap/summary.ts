@@ -59,7 +59,10 @@ export interface ReportedEnsemble {
   readonly handoff?: Uint8Array | null;
 }
 
-/** Answers each request with the current `summary`. If that is null, the peer must ask again. */
+/**
+ * Answers each request with the current `summary`. If that is null, the peer must ask again. The
+ * handoff holds transactions, so it is left out for a caller that may get no data.
+ */
 export function serveBootstrap(
   listener: PeerListener,
   summary: () => BootstrapSummary | null,
@@ -69,7 +72,10 @@ export function serveBootstrap(
     onNonMember(hello);
     const reply = summary();
     if (reply === null) return NOT_READY;
-    encodeSummary(frames.begin(FrameType.bootstrap), reply);
+    const { ensemble } = reply;
+    const isWhole = ensemble === null || listener.mayGiveData(hello, frames.stream);
+    const shown = isWhole ? reply : { ...reply, ensemble: { ...ensemble, handoff: null } };
+    encodeSummary(frames.begin(FrameType.bootstrap), shown);
     frames.end();
     return null;
   });

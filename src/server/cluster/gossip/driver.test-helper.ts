@@ -114,6 +114,7 @@ export class Machine {
     const turn = new EventLoopTurn(clock);
     const datagrams = new SimDatagrams(this.process, host);
     this.driver = new GossipDriver({
+      mayRead: () => true,
       io: { network, checksums, turn, logger: silentLogger, ...peerTime(nowMs) },
       clock,
       datagrams: {

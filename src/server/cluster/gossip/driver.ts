@@ -59,6 +59,8 @@ export interface DriverOptions {
   /** The port to listen on; 0 picks a free one. */
   readonly port: number;
   readonly keys: readonly Uint8Array[];
+  /** Whether entries may be sent to this address. */
+  readonly mayRead: (address: string) => boolean;
   /** This member's metadata, given the port that it listens on. */
   readonly metaAt: (port: number) => Meta;
   /** The last entry of the local log. */
@@ -267,7 +269,7 @@ export class GossipDriver implements Flushable {
   }
 
   private newGossip(incarnation: number, port: number): Gossip {
-    const { id, metaAt, chain, secrets } = this.options;
+    const { id, metaAt, mayRead, chain, secrets } = this.options;
     const seed = secrets.randomBytes(4);
     const prng = new Prng(new DataView(seed.buffer, seed.byteOffset, 4).getUint32(0));
     const { anchor } = this.publisher;
@@ -277,6 +279,7 @@ export class GossipDriver implements Flushable {
       meta: metaAt(port),
       anchor,
       hasValidHash: (entry) => hasValidHash(chain, entry),
+      mayRead,
       random: () => prng.fraction(),
       probeBase: this.options.probeBase,
     });

@@ -19,6 +19,7 @@ import { MemoryNetwork } from '../transport/memory-network.test-helper.ts';
 import { NO_CHECKSUMS } from '../transport/named-network.test-helper.ts';
 import { peerTime } from '../transport/peer-timeouts.test-helper.ts';
 import type { PeerAddress } from '../transport/peers.ts';
+import { RecentRefusals } from '../transport/refusals.ts';
 import { ObserverMaster } from './observers.ts';
 import { Upstream } from './upstream.ts';
 
@@ -76,7 +77,8 @@ export class TestVoter {
       this.connections++;
       return clusterId?.[0] === CLUSTER[0] ? null : 'it belongs to another ensemble';
     };
-    this.listener.callerChecks = { clusterId: CLUSTER, refuse, refuseNonMember: refuse };
+    const guard = { refused: new RecentRefusals(io.nowMs), refusalOf: () => null };
+    this.listener.callerChecks = { clusterId: CLUSTER, guard, refuse, refuseNonMember: refuse };
     this.relay.ask = (observer, _, number) => {
       this.readIndexRequests++;
       clock.after(this.leaderAwayMs, () => observer.sendReadIndex(number, 0));

@@ -8,6 +8,7 @@ import { encodeHello, type Hello } from './hello.ts';
 import type { PeerIo } from './listener.ts';
 import { PROBE_EVERY_MS, probeNetwork } from './outage.ts';
 import type { Attempt } from './peer-probe.ts';
+import { joinRefusalIn } from './refusals.ts';
 import { isRunningAt } from './running-check.ts';
 
 /** Without an answer from the peer's host, these say nothing about whether the peer runs. */
@@ -145,6 +146,8 @@ function noteFirstAnswer(attempt: Attempt, frames: FrameStream, isSecure: boolea
       const reason = type === FrameType.refused ? payload.ustring() : null;
       payload.at = at;
       authFailures.note(address, refusedCredential(reason ?? ''));
+      const refusal = reason === null ? null : joinRefusalIn(reason);
+      if (refusal !== null) io.refusedBy?.note(attempt.hello.toServerId, refusal);
       frames.handler = handler;
       handler.onFrame(type, payload);
     },

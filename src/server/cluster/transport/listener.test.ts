@@ -130,6 +130,7 @@ describe('the port for other servers', () => {
 describe('who may call', () => {
   const checks = {
     clusterId: new Uint8Array(16).fill(1),
+    guard: { refusalOf: () => null },
     refuse: () => 'another replica',
     refuseNonMember: () => 'no member',
   };

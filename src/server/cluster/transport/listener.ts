@@ -12,6 +12,7 @@ import { type FrameHandler, FrameStream, FrameType } from './frames.ts';
 import { ANY_SERVER, decodeHello, type Greeting, type Hello, reachableAt } from './hello.ts';
 import type { PeerTimeouts } from './peer-timeouts.ts';
 import { traitsOf } from './purposes.ts';
+import { JOIN_REFUSALS, type JoinRefusal, type RecentRefusals } from './refusals.ts';
 
 /** Handles a hello. Returns a handler, a reason for refusal, or null if it has already replied. */
 export type Acceptance = (hello: Greeting, frames: FrameStream) => FrameHandler | string | null;
@@ -21,10 +22,18 @@ export interface PeerAuthorizer {
   authorize(hello: Greeting, stream: Stream): string | null;
 }
 
+/** Decides who may call for a purpose that carries data. */
+export interface PeerDataGuard {
+  readonly refused: RecentRefusals;
+  refusalOf(hello: Hello, stream: Stream): JoinRefusal | null;
+}
+
 /** How a replica instance checks each kind of `PurposeTraits.caller`. A string is a refusal. */
 export interface CallerChecks {
   /** `ensemble`: the hello must have this id. */
   readonly clusterId: Uint8Array;
+  /** Applies to every kind of caller, if its purpose `carriesData`. */
+  readonly guard: PeerDataGuard;
   /** `replica`: also, on a member, the caller must not take the id of another replica. */
   refuse(hello: Hello): string | null;
   /** `member`: the caller must be the verified process of a member. */
@@ -53,6 +62,8 @@ export interface PeerIo {
   readonly nowMs: () => number;
   readonly timeouts: PeerTimeouts;
   readonly authFailures?: AuthFailureTracker;
+  /** The peers that give this server no data. */
+  readonly refusedBy?: RecentRefusals;
   /** The feature level to report to peers. Defaults to the highest that this version supports. */
   readonly level?: number | undefined;
 }
@@ -159,11 +170,21 @@ export class PeerListener {
     }
   }
 
-  /** Call when the members change: a caller may have claimed an id before it had an owner. */
+  /**
+   * Checks the open connections again. Call it when the members change, because a caller may have
+   * claimed an id before it had an owner, and when the tree becomes protected.
+   */
   reauthorize(): void {
     for (const [frames, hello] of this.known) {
-      if (this.authorize(hello, frames.stream) !== null) frames.destroy();
+      const { stream } = frames;
+      if ((this.authorize(hello, stream) ?? this.refuseData(hello, stream)) !== null)
+        frames.destroy();
     }
+  }
+
+  /** For a handler that answers everyone, but has data for some. */
+  mayGiveData(hello: Hello, stream: Stream): boolean {
+    return this.callerChecks?.guard.refusalOf(hello, stream) === null;
   }
 
   async close(): Promise<void> {
@@ -263,6 +284,8 @@ export class PeerListener {
     if (denial !== null) return denial;
     if (!canFollowLog(hello)) return TOO_OLD;
     if (!this.acceptances.has(hello.purpose)) return NOT_READY;
+    const withheld = this.refuseData(hello, stream);
+    if (withheld !== null) return withheld;
     if (caller === 'anyone' || caller === 'admitted') return null;
     if (caller === 'secure')
       return stream.credentials === undefined ? 'gossip keys need a secure connection' : null;
@@ -270,5 +293,17 @@ export class PeerListener {
     if (checks === null) return NOT_READY;
     if (caller === 'ensemble') return refuseForeign(hello, checks.clusterId);
     return caller === 'replica' ? checks.refuse(hello) : checks.refuseNonMember(hello);
+  }
+
+  /** Without a replica instance there is no data, and no handler that could send any. */
+  private refuseData(hello: Hello, stream: Stream): string | null {
+    const checks = this.callerChecks;
+    if (checks === null || !traitsOf(hello.purpose).carriesData) return null;
+    const refusal = checks.guard.refusalOf(hello, stream);
+    if (refusal === null) return null;
+    // Listing a server of another ensemble would not help it.
+    const other = checks.refuse(hello);
+    if (other === null) checks.guard.refused.note(hello.serverId, refusal);
+    return other ?? JOIN_REFUSALS[refusal];
   }
 }

@@ -17,6 +17,8 @@ export interface PurposeTraits extends Partial<ReplyTraits> {
    * `AdmissionGate`. For the last three, see `CallerChecks`.
    */
   readonly caller: 'anyone' | 'secure' | 'admitted' | 'ensemble' | 'replica' | 'member';
+  /** Whether the caller gets znodes, transactions or sessions. `DataGuard` must then admit it. */
+  readonly carriesData: boolean;
   /** Dynamic observers call too. Their ids mean nothing, so no certificate must match one. */
   readonly isForObservers?: true;
   /** The hello may name `ANY_SERVER`, or any id at all. Absent: it must name this server. */
@@ -38,37 +40,63 @@ type Table = Record<PurposeName, PurposeTraits> &
 /** One row for each `Purpose`: who may call, and which frames ask and answer. */
 export const PURPOSES: Readonly<Table> = {
   // Connections that stay open.
-  messages: { caller: 'admitted' },
-  observing: { caller: 'replica', isForObservers: true },
-  fetch: { caller: 'replica', isForObservers: true },
-  logPin: { caller: 'replica', isForObservers: true },
-  gossipKeys: { caller: 'secure', isForObservers: true, replyType: FrameType.gossipKeys },
+  messages: { caller: 'admitted', carriesData: true },
+  observing: { caller: 'replica', carriesData: true, isForObservers: true },
+  fetch: { caller: 'replica', carriesData: true, isForObservers: true },
+  // It sends none itself, but belongs to a fetch.
+  logPin: { caller: 'replica', carriesData: true, isForObservers: true },
+  gossipKeys: {
+    caller: 'secure',
+    carriesData: false,
+    isForObservers: true,
+    replyType: FrameType.gossipKeys,
+  },
 
   // Questions that a server answers even without a replica.
+  // An empty server that is refused here would create a second ensemble. Its handler therefore
+  // answers everyone, and asks the guard before it adds the handoff of a take-over.
   bootstrap: {
     caller: 'anyone',
+    carriesData: false,
     replyType: FrameType.bootstrap,
     limit: 'longQuestion',
     isLong: true,
   },
   joining: {
     caller: 'anyone',
+    carriesData: false,
     isForObservers: true,
     toServerId: 'optional',
     replyType: FrameType.joining,
     isLong: true,
   },
-  probe: { caller: 'anyone', replyType: FrameType.probeReply },
+  probe: { caller: 'anyone', carriesData: false, replyType: FrameType.probeReply },
   // A restored ensemble may have other ids at the same addresses.
-  lineage: { caller: 'anyone', toServerId: 'ignored', replyType: FrameType.lineage },
-  lineageNews: { caller: 'anyone', toServerId: 'ignored', replyType: FrameType.lineage },
-  handshakeCheck: { caller: 'anyone', replyType: FrameType.welcome },
-  credentialsChanged: { caller: 'anyone', replyType: FrameType.welcome },
+  lineage: {
+    caller: 'anyone',
+    carriesData: false,
+    toServerId: 'ignored',
+    replyType: FrameType.lineage,
+  },
+  lineageNews: {
+    caller: 'anyone',
+    carriesData: false,
+    toServerId: 'ignored',
+    replyType: FrameType.lineage,
+  },
+  handshakeCheck: { caller: 'anyone', carriesData: false, replyType: FrameType.welcome },
+  credentialsChanged: { caller: 'anyone', carriesData: false, replyType: FrameType.welcome },
 
   // Questions on behalf of an operator; see `PeerQuestions`.
-  voterReport: { caller: 'ensemble', replyType: FrameType.voterReport, openMsMax: 4_000 },
+  voterReport: {
+    caller: 'ensemble',
+    carriesData: false,
+    replyType: FrameType.voterReport,
+    openMsMax: 4_000,
+  },
   sessions: {
     caller: 'ensemble',
+    carriesData: true,
     isForObservers: true,
     welcomeHasIdentity: true,
     requestType: FrameType.findSessions,
@@ -80,6 +108,7 @@ export const PURPOSES: Readonly<Table> = {
   // a clone has it too. The peer may spend a second on measuring.
   clients: {
     caller: 'member',
+    carriesData: true,
     requestType: FrameType.aboutClients,
     replyType: FrameType.clientsReport,
     isLong: true,
@@ -88,6 +117,7 @@ export const PURPOSES: Readonly<Table> = {
   },
   transfer: {
     caller: 'member',
+    carriesData: false,
     requestType: FrameType.transfer,
     replyType: FrameType.transferReply,
     timeoutMs: 1_500,
@@ -98,5 +128,5 @@ export const PURPOSES: Readonly<Table> = {
 /** A newer version may send a purpose that has no row. It gets no exemption. */
 export function traitsOf(purpose: number): PurposeTraits {
   const name = (Object.keys(Purpose) as PurposeName[]).find((one) => Purpose[one] === purpose);
-  return name === undefined ? { caller: 'member' } : PURPOSES[name];
+  return name === undefined ? { caller: 'member', carriesData: true } : PURPOSES[name];
 }

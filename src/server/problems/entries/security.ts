@@ -5,6 +5,7 @@ const QUORUM_TLS = 'docs/reference/tls-and-sasl.md#tls-between-servers';
 const ENABLE_ENCRYPTION = 'docs/operating/security.md#enable-encryption-without-downtime';
 const ROTATE = 'docs/operating/security.md#rotate-the-key';
 const SASL = 'docs/operating/security.md#log-in-with-sasl-or-kerberos';
+const WHO_GETS_DATA = 'docs/reference/tls-and-sasl.md#who-gets-data-without-credentials';
 const WARNING = { severity: 'warning', clients: UNAFFECTED } as const;
 const PEERS_APART = 'No change while the servers that can connect form a quorum.';
 
@@ -113,7 +114,7 @@ export const SECURITY: Entries = {
   },
   'peers-unencrypted': {
     ...WARNING,
-    title: 'any host that reaches the peer ports can join',
+    title: 'any host that reaches the peer ports can pose as a server',
     steps: [
       'Enable encryption, or quorum TLS or SASL. Follow the steps in the manual, because a simple rolling restart can lose the quorum.',
       'Remove the line `plain` from the key file only when the key is the first line on every server.',
@@ -129,6 +130,30 @@ export const SECURITY: Entries = {
       'docs/reference/tls-and-sasl.md#enable-quorum-tls-or-sasl-without-downtime',
     ],
   } satisfies OwnEntry,
+  'not-listed': {
+    clients: 'This server opens no session. The other servers are not affected.',
+    causes:
+      "Peers need no credentials, the tree has a tenant policy or a znode that anonymous clients may not read, and neither the membership nor the other servers' files have this server's id. A chart's scale-up passes through this state until it has restarted the other servers.",
+    see: [WHO_GETS_DATA],
+  },
+  'observer-refused': {
+    clients: 'This observer opens no session. The other servers are not affected.',
+    causes:
+      'The observer has no cluster key, certificate or SASL credentials, and the voters do not have `gossip.insecure=true`.',
+    see: [WHO_GETS_DATA],
+  },
+  'refuses-unlisted': {
+    clients: UNAFFECTED,
+    causes:
+      'A new or removed server is running, and reports `not-listed`. If you do not know that server, keep its host away from the quorum port.',
+    see: [WHO_GETS_DATA],
+  },
+  'refuses-observers': {
+    clients: UNAFFECTED,
+    causes:
+      'A dynamic observer is running, and reports `observer-refused`. If you do not know that observer, keep its host away from the quorum port.',
+    see: [WHO_GETS_DATA],
+  },
   'archive-accepts-plain': {
     ...WARNING,
     title: 'the server accepts unencrypted objects in an encrypted archive',

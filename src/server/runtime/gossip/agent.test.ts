@@ -81,6 +81,7 @@ function newAgent(config: ServerConfig = configOf(), role?: AgentOptions['role']
     status: { role: 'leader', leaderId: 1, ballot: { round: 1, replica: 1 }, configuration },
   };
   const agent = GossipAgent.for({
+    guard: { mayGossipTo: () => true },
     config,
     io,
     role: role ?? new StandaloneRole(io, null),

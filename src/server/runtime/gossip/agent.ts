@@ -16,6 +16,7 @@ import {
   GossipDriver,
   type Incarnations,
 } from '../../cluster/gossip/driver.ts';
+import type { DataGuard } from '../../cluster/security/data-guard.ts';
 import { PeerTimeouts } from '../../cluster/transport/peer-timeouts.ts';
 import type { GossipConfig, ServerConfig } from '../../config/server-config.ts';
 import type { Replica } from '../../replica/replica.ts';
@@ -71,6 +72,7 @@ export interface AgentOptions {
   readonly storage: Storage;
   readonly role: GossipRole;
   readonly replica: Replica;
+  readonly guard: Pick<DataGuard, 'mayGossipTo'>;
   /** Null unless this server is a dynamic observer. */
   readonly reader: GossipReader | null;
   readonly membership: () => Membership | null;
@@ -249,7 +251,7 @@ export class GossipAgent {
   }
 
   private newDriver(endpoint: GossipEndpoint): GossipDriver {
-    const { io, storage, applied, reader } = this.options;
+    const { io, storage, applied, reader, guard } = this.options;
     const { network, checksums, clock, logger, secrets } = io;
     const { datagrams, ciphers = null } = io;
     const keys = (io.peerSecurity ?? io.keyFile)?.keys ?? [];
@@ -265,6 +267,7 @@ export class GossipAgent {
       secrets,
       ciphers,
       keys,
+      mayRead: (address) => guard.mayGossipTo(address),
       clusterId,
       chain: chainHash(checksums),
       incarnations: this.incarnations,

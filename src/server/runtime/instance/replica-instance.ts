@@ -6,6 +6,7 @@ import { EnsembleActivity } from '../../admin/activity/activity.ts';
 import type { ProcessStatus } from '../../admin/process-status.ts';
 import { SequenceOverflowMonitor } from '../../admin/sequence-overflow-monitor.ts';
 import type { Archiver } from '../../archive/upload/archiver.ts';
+import type { DataGuard } from '../../cluster/security/data-guard.ts';
 import { ClientPort } from '../../port/client-port.ts';
 import type { ServerContext } from '../../port/context.ts';
 import type { Expiring } from '../../replica/leader-duties.ts';
@@ -23,11 +24,13 @@ import { DiskFaultPolicy } from '../disk/policy.ts';
 import { ReplicaStore } from '../disk/store.ts';
 import { GossipAgent } from '../gossip/agent.ts';
 import type { Availability } from '../roles/availability.ts';
+import { refusedPeers } from '../roles/join-refusals.ts';
 import { MemberPeering } from '../roles/member-peering.ts';
 import type { Peering } from '../roles/peering.ts';
 import type { StartOverRequest } from '../startup/start-over.ts';
 import { openBackupSnapshot } from './backup-snapshot.ts';
 import { createControls } from './controls.ts';
+import { createDataGuard } from './create-data-guard.ts';
 import { createReplica, type ReplicaInputs } from './create-replica.ts';
 import { ShutdownDrain } from './drain.ts';
 import { featureLevelMax } from './feature-level.ts';
@@ -60,6 +63,7 @@ export class ReplicaInstance {
   /** Null for a standalone server. */
   private readonly questions: InstanceQuestions | null;
   private readonly activity: EnsembleActivity;
+  private readonly guard: DataGuard;
   private readonly gossip: GossipAgent | null;
   /** Null for a standalone server. */
   private readonly peering: Peering | null;
@@ -102,6 +106,10 @@ export class ReplicaInstance {
       whenStored: (slot) => this.replica.runAhead.whenStored(slot),
       unwrittenBytes: () => this.replica.writes.pendingBytes,
       beforeWrite: () => this.changeFileBudget.discard().then(() => this.member?.beforeSnapshot()),
+    });
+    this.guard = createDataGuard(config, io, state, {
+      lists: (serverId) => this.member?.known.lists(serverId) === true,
+      onProtected: () => this.peering?.reauthorize(),
     });
     const peering = this.createPeering();
     const member = peering instanceof MemberPeering ? peering : null;
@@ -154,8 +162,13 @@ export class ReplicaInstance {
         ...disk.conditions,
         ...this.files.conditions(disk.isDetachedAlone),
         ...this.progress.conditions,
+        ...(peering?.refusalConditions ?? []),
       ],
-      sampledConditions: () => [...disk.slowConditions, ...(peering?.slowConditions ?? [])],
+      sampledConditions: () => [
+        ...disk.slowConditions,
+        ...(peering?.slowConditions ?? []),
+        ...refusedPeers(this.guard.refused),
+      ],
       gossip: this.gossip,
       peering,
       member,
@@ -444,6 +457,7 @@ export class ReplicaInstance {
     return role.createPeering({
       io,
       storage,
+      guard: this.guard,
       levelMax: featureLevelMax(config, recovered.state),
       applied: recovered.applied,
       membership: () => recovered.state.membership,
@@ -500,6 +514,7 @@ export class ReplicaInstance {
       io,
       storage,
       role,
+      guard: this.guard,
       reader: this.peering?.gossipReader ?? null,
       load: () => loadOf(this.context),
       replica: this.replica,
@@ -523,6 +538,7 @@ export class ReplicaInstance {
     this.lastSlot = entry.slot;
     this.lastHash = entry.hash;
     this.archiver?.applied(entry.slot, entry.hash);
+    this.guard.noteApplied();
     this.gossip?.announce(entry);
     if (entry.kind === EntryKind.configuration) {
       this.peering?.membersChanged();

@@ -2,6 +2,7 @@ import { hexOf, sameBytes } from '../../../common/base/bytes.ts';
 import type { Peer } from '../../../common/io/network.ts';
 import { schedulerOf } from '../../../common/io/scheduler.ts';
 import { parseServerLine } from '../../../common/protocol/server-line.ts';
+import { isVoterIn } from '../../../core/paxos/configuration.ts';
 import { Quorums } from '../../../core/paxos/quorum.ts';
 import type { Membership } from '../../../core/state/membership.ts';
 import { distinct } from '../../cluster/admission/address-book.ts';
@@ -12,6 +13,7 @@ import type { Fetcher } from '../../cluster/catch-up/fetcher.ts';
 import { parseAddress } from '../../cluster/gossip/address.ts';
 import { isDynamicObserver } from '../../cluster/observers/origin.ts';
 import { addressesInFiles, type ServerLines } from '../../cluster/reconciler/server-lines.ts';
+import type { DataGuard } from '../../cluster/security/data-guard.ts';
 import { type Hello, Purpose } from '../../cluster/transport/hello.ts';
 import {
   type CallerChecks,
@@ -51,6 +53,7 @@ interface PeeringParts {
 /** The members and learners that a member knows: where to dial them, and whom to refuse. */
 export class KnownPeers implements CallerChecks {
   readonly clusterId: Uint8Array;
+  readonly guard: DataGuard;
   readonly admission: MemberAdmission;
   /** The servers that are connected to this replica. */
   readonly connected: Map<number, Hello> = new Map();
@@ -62,6 +65,7 @@ export class KnownPeers implements CallerChecks {
   constructor(options: MemberPeeringOptions, admission: MemberAdmission, parts: PeeringParts) {
     this.options = options;
     this.clusterId = options.storage.identity.clusterId;
+    this.guard = options.guard;
     this.admission = admission;
     this.parts = parts;
   }
@@ -94,6 +98,13 @@ export class KnownPeers implements CallerChecks {
   get hasCurrentMembership(): boolean {
     const reached = this.options.membership()?.number ?? 0;
     return reached >= (this.replica?.paxos.status.configuration.id ?? 0);
+  }
+
+  /** While old entries are applied, only the configuration has the current voters. */
+  lists(serverId: number): boolean {
+    const configuration = this.replica?.paxos.status.configuration;
+    const isVoter = configuration !== undefined && isVoterIn(configuration, serverId);
+    return isVoter || this.admission.addressBook.hasLineFor(serverId);
   }
 
   isConnected(serverId: number): boolean {

@@ -290,13 +290,14 @@ export class MemberAdmission {
     replica.turn.wake();
   }
 
-  /** A voter that is missing may have moved to an address that is in the file by now. */
+  /** By now the file may have the new address of a missing voter, or the line of a newcomer. */
   private async rereadFiles({ paxos }: Replica): Promise<void> {
-    const { io, role } = this.options;
+    const { io, role, guard } = this.options;
     const { file } = role.config;
     if (file === undefined || io.readServerLines === undefined || this.isReading) return;
     const { voters } = paxos.status.configuration.quorums;
-    if (voters.every(({ id }) => id === role.serverId || this.gate.counts(id))) return;
+    const areAllHere = voters.every(({ id }) => id === role.serverId || this.gate.counts(id));
+    if (areAllHere && guard.refused.servers('unlisted').length === 0) return;
     this.isReading = true;
     // An unreadable or half-written file is no reason to forget the addresses.
     this.addressBook.edited = await io.readServerLines(file).catch(() => this.addressBook.edited);

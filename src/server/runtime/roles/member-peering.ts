@@ -19,6 +19,7 @@ import { TICK_MS } from '../../replica/consensus-timer.ts';
 import type { Replica } from '../../replica/replica.ts';
 import type { GossipAgent } from '../gossip/agent.ts';
 import { fetchSource } from './fetch-source.ts';
+import { refusedByPeers } from './join-refusals.ts';
 import { KnownPeers, type MemberPeeringOptions } from './known-peers.ts';
 import { MemberAdmission } from './member-admission.ts';
 import { MemberCatchUp } from './member-catch-up.ts';
@@ -185,6 +186,10 @@ export class MemberPeering implements Peering {
     return this.reconciler?.hasMismatch === true;
   }
 
+  get refusalConditions(): Condition[] {
+    return refusedByPeers(this.options.role.peerIo, this.replica);
+  }
+
   get voterDisks(): MemberLeadership | null {
     return this.leadership;
   }
@@ -271,6 +276,10 @@ export class MemberPeering implements Peering {
       if (ticks % TRANSFER_EVERY_TICKS === 0) replica.handOver();
       await sleep(clock, TICK_MS);
     }
+  }
+
+  reauthorize(): void {
+    this.options.role.listener.reauthorize();
   }
 
   disconnect(): void {

@@ -3,6 +3,7 @@ import { checksIn } from '../../../common/io/schedule.ts';
 import { isVoterIn } from '../../../core/paxos/configuration.ts';
 import { type Diagnosis, diagnose } from '../../admin/diagnosis.ts';
 import type { PeerAddress } from '../../cluster/transport/peers.ts';
+import type { Condition } from '../../port/service/state.ts';
 import type { Replica } from '../../replica/replica.ts';
 import type { KnownPeers, MemberPeeringOptions } from './known-peers.ts';
 import type { StartWaitState } from './peering.ts';
@@ -15,6 +16,7 @@ const CHECKS_IN_START_WAIT_MAX = checksIn('quorumCheck', 6_000);
 
 interface ReportedPeering {
   readonly known: KnownPeers;
+  readonly refusalConditions: readonly Condition[];
   readonly startWaitState: StartWaitState | null;
   isConnected(serverId: number): boolean;
   isMember(serverId: number): boolean;
@@ -67,6 +69,7 @@ export class NoLeaderReporter {
     // These have reasons of their own.
     if (lineage.plan.barsElections || rejectedCredentials(this.options.role).length > 0)
       return null;
+    if (this.peering.refusalConditions.length > 0) return null;
     const idsOf = (test: (member: PeerAddress) => boolean): number[] =>
       this.peering.known.others().flatMap((member) => (test(member) ? [member.serverId] : []));
     return diagnose({

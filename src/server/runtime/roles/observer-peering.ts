@@ -29,6 +29,7 @@ import type { VoterDisks } from '../disk/policy.ts';
 import type { GossipAgent, GossipReader } from '../gossip/agent.ts';
 import { CatchUpReceiver } from './catch-up-receiver.ts';
 import { fetchSource } from './fetch-source.ts';
+import { refusedByPeers } from './join-refusals.ts';
 import type { Peering, PeeringOptions } from './peering.ts';
 import type { ReplicatedRole } from './replicated.ts';
 import { SlownessMonitor } from './slowness.ts';
@@ -157,6 +158,10 @@ export class ObserverPeering implements Peering {
     return this.slowness.conditions;
   }
 
+  get refusalConditions(): Condition[] {
+    return refusedByPeers(this.options.role.peerIo, this.replica);
+  }
+
   get voterDisks(): VoterDisks {
     return {
       isQuorumFull: this.peers.isQuorumFull,
@@ -175,11 +180,12 @@ export class ObserverPeering implements Peering {
     this.replica = replica;
     this.startedAtMs = clock.monotonicMs();
     this.gossip = gossip;
-    const { role, storage, io } = this.options;
+    const { role, storage, io, guard } = this.options;
     const { listener } = role;
     const { clusterId } = storage.identity;
     listener.callerChecks = {
       clusterId,
+      guard,
       refuse: (hello) => refuseForeign(hello, clusterId),
       refuseNonMember: (hello) => this.refuseNonMember(hello),
     };
@@ -225,6 +231,10 @@ export class ObserverPeering implements Peering {
       if (frames.isReceivingLongFrame) this.gossip?.driver?.noteReceiving();
     });
     replica.tick(stalledMs);
+  }
+
+  reauthorize(): void {
+    this.options.role.listener.reauthorize();
   }
 
   disconnect(): void {

@@ -3,6 +3,7 @@ import { AuthFailureTracker } from '../../cluster/transport/auth-failure-tracker
 import { EncryptedNetwork } from '../../cluster/transport/encrypted-network.ts';
 import type { PeerIo } from '../../cluster/transport/listener.ts';
 import { PeerTimeouts } from '../../cluster/transport/peer-timeouts.ts';
+import { RecentRefusals } from '../../cluster/transport/refusals.ts';
 import type { Timeouts } from '../../config/timeouts.ts';
 import { EventLoopTurn } from '../../replica/turn.ts';
 import type { Platform, StartupResults, TestSettings } from '../io.ts';
@@ -35,6 +36,7 @@ export function createPeerIo(
     nowMs,
     timeouts,
     authFailures: new AuthFailureTracker(nowMs),
+    refusedBy: new RecentRefusals(nowMs),
     level: levelSupported,
   };
 }

@@ -1,5 +1,6 @@
 import type { Anchor } from '../../../common/base/anchor.ts';
 import type { Membership } from '../../../core/state/membership.ts';
+import type { DataGuard } from '../../cluster/security/data-guard.ts';
 import type { PeerAddress } from '../../cluster/transport/peers.ts';
 import type { ServerConfig } from '../../config/server-config.ts';
 import type { Condition } from '../../port/service/state.ts';
@@ -16,6 +17,7 @@ export interface PeeringOptions {
   readonly io: Io;
   readonly storage: Storage;
   readonly membership: () => Membership | null;
+  readonly guard: DataGuard;
   /** The highest feature level that this server lets the ensemble reach. */
   readonly levelMax: number;
   /** What has been applied at the start. */
@@ -69,12 +71,16 @@ export interface Peering {
   readonly isBackedOff: boolean;
   /** The slow links and the shortage of CPU time that this server has measured. */
   readonly slowConditions: readonly Condition[];
+  /** Why this server has no leader, if that is because its peers give it no data. */
+  readonly refusalConditions: readonly Condition[];
   /** Null while the peering is not running. */
   readonly voterDisks: VoterDisks | null;
   /** `gossip` carries the log to dynamic observers. It is null if this server does not gossip. */
   start(replica: Replica, config: ServerConfig, gossip: GossipAgent | null): void;
   /** Closes the peer connections, except for a transfer in progress. */
   disconnect(): void;
+  /** Closes the connections of callers that would now be refused. */
+  reauthorize(): void;
   stop(): void;
   /** Call when the log changes the membership, or when that is first read. */
   membersChanged(): void;

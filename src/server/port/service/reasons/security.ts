@@ -1,4 +1,9 @@
-import { NOTE, type Row, WARNING } from './row.ts';
+import { LEADERLESS, NOTE, type Row, WARNING } from './row.ts';
+
+const LIST_IT =
+  'Add its server line to the zoo.cfg of the other servers, and it joins by itself. For reconfig, give all servers a gossip.keyFile, or set gossip.insecure=true on the voters. If it was removed, stop it.';
+const ACCEPT_OBSERVERS =
+  'Give all servers the same gossip.keyFile. On a trusted network, you can instead set gossip.insecure=true on the voters too, and restart them.';
 
 /** Certificates, keys and passwords. */
 export const SECURITY = {
@@ -34,6 +39,29 @@ export const SECURITY = {
     message: 'other servers are running, but complete no handshake with it',
     advice:
       'Give all servers the gossip.keyFile, sslQuorum and quorum.auth settings of those that have a leader, and restart the changed ones. If the settings agree, check for a slow network, DNS server or KDC, or a starved CPU.',
+  } satisfies Row as Row,
+  'not-listed': {
+    ...LEADERLESS,
+    rulesOutLoss: true,
+    message: 'other servers give it no data, because the tree is protected and they do not list it',
+    advice: LIST_IT,
+  } satisfies Row as Row,
+  'observer-refused': {
+    ...LEADERLESS,
+    rulesOutLoss: true,
+    message: 'the voters give no data to a dynamic observer without credentials',
+    advice: ACCEPT_OBSERVERS,
+  } satisfies Row as Row,
+  // Notes, because any host that reaches the quorum port can cause them.
+  'refuses-unlisted': {
+    ...NOTE,
+    message: 'it gives no data to a server that it does not list, because the tree is protected',
+    advice: `Its log has that server's address. ${LIST_IT}`,
+  } satisfies Row as Row,
+  'refuses-observers': {
+    ...NOTE,
+    message: 'it gives no data to a dynamic observer without credentials',
+    advice: `Its log has the observer's address. ${ACCEPT_OBSERVERS}`,
   } satisfies Row as Row,
   'certificate-expired': {
     ...WARNING,
