@@ -208,6 +208,16 @@ export class Operations {
     return this.read('getChildren', new Call(Op.getChildren2, path, readChildren), options);
   }
 
+  /**
+   * @internal Like {@link getChildrenWithStat}, but `maxFrameBytes` does not apply. A queue that
+   * could not be listed could never become shorter.
+   */
+  getChildrenUnlimited(path: string, options?: ReadOptions): Promise<NodeChildren> {
+    const call = new Call(Op.getChildren2, path, readChildren);
+    call.isUnlimited = true;
+    return this.read('getChildren', call, options);
+  }
+
   /** The number of descendants. */
   getAllChildrenNumber(path: string, options?: CallOptions): Promise<number> {
     return this.driver.submit(new Call(Op.getAllChildrenNumber, path, readCount), options);

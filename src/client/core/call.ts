@@ -55,6 +55,8 @@ export class Call {
   isAbsolute = false;
   /** Only the current server is known to accept it, so it never moves to another connection. */
   isExtension = false;
+  /** Its reply may exceed the size limit. */
+  isUnlimited = false;
   watcher: WatchTarget | null = null;
   /** Extra input for `decode`. */
   context: unknown = null;

@@ -17,6 +17,7 @@ export class FrameInput {
   /** The last frame was oversized, and only its header was returned. */
   isCut = false;
   private readonly bytesMax: number;
+  private readonly isExempt: () => boolean;
   private chunk: Uint8Array = new Uint8Array(0);
   private view: DataView = viewOf(this.chunk);
   private at = 0;
@@ -27,8 +28,10 @@ export class FrameInput {
   /** The bytes of an oversized frame that remain to be skipped. */
   private skipping = 0;
 
-  constructor(bytesMax: number) {
+  /** `isExempt` is asked about an oversized frame, and must not change its answer during one. */
+  constructor(bytesMax: number, isExempt: () => boolean = () => false) {
     this.bytesMax = bytesMax;
+    this.isExempt = isExempt;
   }
 
   /** Adds received bytes, which must stay valid until the next `push`. */
@@ -68,7 +71,7 @@ export class FrameInput {
   private nextOfPieces(reader: Reader): boolean {
     if (!this.fill(LENGTH_BYTES)) return false;
     const length = this.checked(this.piecesView.getInt32(0));
-    const isTooLong = length > this.bytesMax;
+    const isTooLong = length > this.bytesMax && !this.isExempt();
     const end = LENGTH_BYTES + (isTooLong ? Math.min(length, HEADER_BYTES) : length);
     if (!this.fill(end)) return false;
     reader.reset(this.pieces, this.piecesView, LENGTH_BYTES, end);

@@ -82,7 +82,8 @@ export class ClientSession {
   constructor(options: SessionOptions) {
     this.options = options;
     this.hosts = new HostProvider(options.hosts, options.prng, options.backOff);
-    this.input = new FrameInput(options.frameBytesMax);
+    const isExempt = (): boolean => this.pipeline.inFlight.head?.isUnlimited === true;
+    this.input = new FrameInput(options.frameBytesMax, isExempt);
     this.timeouts = new SessionTimeouts(options.timeoutMs);
     this.pipeline = new RequestPipeline(options.chroot, options.requestBytesMax, this.deliveries);
     this.watching = new ClientWatchManager(options.chroot, this.deliveries);
