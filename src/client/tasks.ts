@@ -4,6 +4,8 @@ import type { Clock } from '../common/io/clock.ts';
 interface Task {
   /** The path of its recipe. */
   readonly path: string;
+  /** Called if `close` stops waiting for it. A request that this sends precedes the session's end. */
+  readonly onAbandon: (() => void) | undefined;
 }
 
 /** The tasks that recipes are running on one client. Its session must outlast them. */
@@ -16,8 +18,8 @@ export class RunningTasks {
   }
 
   /** Returns the function to call when the task has returned. */
-  begin(path: string): () => void {
-    const task = { path };
+  begin(path: string, onAbandon?: () => void): () => void {
+    const task = { path, onAbandon };
     this.running.add(task);
     return () => {
       this.running.delete(task);
@@ -34,6 +36,7 @@ export class RunningTasks {
       else if (timeoutMs !== Number.POSITIVE_INFINITY) stopTimer = clock.after(timeoutMs, resolve);
     });
     stopTimer();
+    for (const { onAbandon } of this.running) onAbandon?.();
     return [...this.running].map(({ path }) => path);
   }
 }
