@@ -163,9 +163,11 @@ export {
 export type { Partitions } from '../client/recipes/partitions/partition-plan.ts';
 export type { PartitionMember } from '../client/recipes/partitions/plan-follower.ts';
 export { DelayQueue } from '../client/recipes/queues/delay-queue.ts';
+export type { Job } from '../client/recipes/queues/job.ts';
 export { PriorityQueue } from '../client/recipes/queues/priority-queue.ts';
 export { Queue } from '../client/recipes/queues/queue.ts';
-export type { Job, QueueOptions, WorkQueue } from '../client/recipes/queues/work-queue.ts';
+export type { QueueOptions, WorkQueue } from '../client/recipes/queues/work-queue.ts';
+export type { QueueRunOptions } from '../client/recipes/queues/worker.ts';
 export {
   AtomicValue,
   type ValueOptions,

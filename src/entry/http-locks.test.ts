@@ -41,11 +41,17 @@ it('shows a downgraded lock as held, ahead of the writer that waited for it', as
   expect(await locks()).toMatchObject([{ holders: ['a'], waiters: ['b'] }]);
 });
 
-it('shows every claimed item of a queue as held', async () => {
+it('shows every claimed item and every consumer of a queue as a holder', async () => {
   const { zk, locks } = await start();
   const queue = new q.Queue(zk, '/jobs', q.json());
-  for (const item of [1, 2]) await queue.put(item).then(() => queue.take());
-  await soon(locks).toMatchObject([{ path: '/jobs/items', holderCount: 2, waiters: [] }]);
+  const acl = [{ scheme: 'world', id: 'anyone', perms: q.Perm.all }];
+  // With its own ACL, a queue is a second consumer.
+  const other = new q.Queue(zk, '/jobs', q.json(), { acl });
+  const jobs = [];
+  for (const one of [queue, other]) jobs.push(await one.put(1).then(() => one.take()));
+  const held = ['items', 'locks'].map((name) => `/jobs/${name}`);
+  await soon(locks).toMatchObject(held.map((path) => ({ path, holderCount: 2, waiters: [] })));
+  for (const job of jobs) await job.done();
 });
 
 it('does not show barrier members or Dubbo providers as locks', async () => {

@@ -18,6 +18,7 @@ const EXERCISES: Readonly<Record<string, (seed: number) => Exercise>> = {
   readWriteLock,
   partitions,
   bursts,
+  workers: (seed) => queue(seed, true),
 };
 const NAMES = (process.env.QUOLL_RECIPES ?? Object.keys(EXERCISES).join()).split(',');
 const RUNS = Number(process.env.QUOLL_FUZZ_COUNT ?? NAMES.length);

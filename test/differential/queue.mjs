@@ -1,10 +1,10 @@
 // Runs the checks of long queues on ZooKeeper: node test/differential/queue.mjs
-import { ok } from 'node:assert/strict';
+import { equal } from 'node:assert/strict';
 import { join } from 'node:path';
 import * as library from '../../dist/client.js';
 import { Random } from '../durability/lib/random.mjs';
 import { scratchDirectory } from '../lib/builds.mjs';
-import { checkDelivery, checkOrder } from '../lib/queue-model.mjs';
+import { checkDelivery, checkOrder, checkWorkers } from '../lib/queue-model.mjs';
 import { SEED } from '../lib/seed.mjs';
 import { freePort, startServer, writeConfig } from '../lib/servers.mjs';
 import { TcpProxy } from '../lib/tcp-proxy.mjs';
@@ -12,7 +12,11 @@ import { removeOnSuccess, test } from '../lib/testing.mjs';
 import { pauseMs } from '../lib/waiting.mjs';
 
 /** 3.5 has no persistent watches, and the events of 3.8 have no zxid, so consumers list there. */
-const HAS_INDEX = { 'zookeeper-3.5.10': false, 'zookeeper-3.8': false, 'zookeeper-3.10.0': true };
+const FOLLOWS_EVENTS = {
+  'zookeeper-3.5.10': false,
+  'zookeeper-3.8': false,
+  'zookeeper-3.10.0': true,
+};
 /** The check of the order fails if a session expires by itself, as on a busy machine. */
 const SESSION_TIMEOUT_MS = 10_000;
 
@@ -27,7 +31,7 @@ async function consumerAt(t, port) {
   return { zk, cut: () => proxy.cut(), refuse, accept: () => proxy.setFaults({}) };
 }
 
-for (const [kind, hasIndex] of Object.entries(HAS_INDEX)) {
+for (const [kind, followsEvents] of Object.entries(FOLLOWS_EVENTS)) {
   test(`a long queue stays right under faults on ${kind}`, { timeout: 600_000 }, async (t) => {
     const port = await freePort();
     const config = writeConfig(join(directory, kind), port, { forceSync: 'no' });
@@ -39,7 +43,8 @@ for (const [kind, hasIndex] of Object.entries(HAS_INDEX)) {
     const world = { library, zk, consumers, below, pass: pauseMs };
     const ordered = await checkOrder(world, '/order', { steps: 500, expiries: 1 });
     const delivered = await checkDelivery(world, '/delivery', { jobs: 150, expiries: 1 });
+    await checkWorkers(world, '/workers', { jobs: 100 });
     t.diagnostic(JSON.stringify({ ordered, delivered }));
-    ok(ordered.listings < ordered.takes === hasIndex, `an index is ${hasIndex ? 'not ' : ''}used`);
+    equal(ordered.listings < ordered.takes, followsEvents);
   });
 }

@@ -4,12 +4,14 @@
 //   consumers  each with a client `zk`, and `cut()`, `refuse()` and `accept()` for its connections
 //   below(n)   a seeded whole number
 //   pass(ms)   lets time pass
-// Both checks return how many jobs were taken, and how often a consumer listed the items.
+// The first two checks return how many jobs were taken, and how often a consumer listed the items.
 import { deepEqual, equal, ok } from 'node:assert/strict';
 
-/** Enough items for the consumers to keep an index. */
+/** Enough items for a consumer to keep its copy of their names between calls. */
 const BACKLOG = 300;
 const PRIORITIES = 5;
+/** The time after which a consumer notices that an ACL has hidden an event. */
+const VERIFY_MS = 2_000;
 const DAY_MS = 86_400_000;
 
 const times = (count, task) => Promise.all(Array.from({ length: count }, (_, i) => task(i)));
@@ -18,8 +20,8 @@ const pick = ({ below }, list) => list[below(list.length)];
 function countListings({ consumers }, items) {
   const counts = { takes: 0, listings: 0 };
   for (const { zk } of consumers) {
-    const list = zk.getChildrenWithStat.bind(zk);
-    zk.getChildrenWithStat = (path, options) => {
+    const list = zk.getChildrenUnlimited.bind(zk);
+    zk.getChildrenUnlimited = (path, options) => {
       if (path === items) counts.listings += 1;
       return list(path, options);
     };
@@ -42,7 +44,7 @@ function expire(world, consumer) {
   });
 }
 
-/** One step at a time, so a list of the items tells exactly which one each `take` must return. */
+/** One consumer takes one step at a time, so a list of the items tells exactly which one each `take` must return. */
 export async function checkOrder(world, path, { steps, expiries }) {
   const { zk, below, library } = world;
   const { PriorityQueue, Perm, json } = library;
@@ -94,6 +96,7 @@ export async function checkOrder(world, path, { steps, expiries }) {
     forget(old);
     const item = await put(0, { acl: anyone(perms) });
     await zk.setACL(await pathOf(item), anyone(Perm.all));
+    if (perms !== Perm.all) await world.pass(VERIFY_MS);
   };
   const loseSession = async (consumer) => {
     const owner = consumer.zk.sessionId;
@@ -109,8 +112,8 @@ export async function checkOrder(world, path, { steps, expiries }) {
   await put(0);
   await times(BACKLOG, () => put(below(PRIORITIES)));
   const expiryPeriod = Math.ceil(steps / (expiries + 1));
+  const [consumer] = world.consumers;
   for (let step = 1; step < steps; step++) {
-    const consumer = pick(world, world.consumers);
     const roll = below(100);
     if (step % expiryPeriod === 0) await loseSession(consumer);
     else if (roll === 0) await replaceFirst(Perm.admin);
@@ -145,7 +148,8 @@ export async function checkDelivery(world, path, { jobs, expiries }) {
     await pass(below(10));
     if (below(6) === 0) return job.release();
     await job.done();
-    if (done.add(id).size === jobs) over.abort();
+    ok(!done.has(id), `job ${id} was done twice`);
+    done.add(id);
   };
   const consume = async (consumer) => {
     const own = new DelayQueue(consumer.zk, path, json());
@@ -153,7 +157,8 @@ export async function checkDelivery(world, path, { jobs, expiries }) {
       try {
         await work(await own.take({ signal }));
       } catch (error) {
-        if (error !== signal.reason && !(error instanceof LockLostError)) throw error;
+        const isLost = error instanceof LockLostError || error.isOutcomeUnknown;
+        if (error !== signal.reason && !isLost) throw error;
       }
     }
   };
@@ -171,12 +176,43 @@ export async function checkDelivery(world, path, { jobs, expiries }) {
       faults.set(consumer, expire(world, consumer));
     }
     await Promise.all(faults.values());
+    while (!signal.aborted && (await queue.size()) > BACKLOG) await pass(100);
+    over.abort();
   };
 
   await queue.put({ id: -1 }, DAY_MS);
   await times(BACKLOG - 1, () => queue.put({ id: -1 }, DAY_MS));
   await Promise.all([produce(), ...world.consumers.map(consume)]).finally(() => over.abort());
   await zk.sync(path);
-  deepEqual([done.size, await queue.size()], [jobs, BACKLOG]);
+  deepEqual([lastJobs.size, await queue.size()], [jobs, BACKLOG]);
   return counts;
+}
+
+/** Workers finish the jobs that succeed, and move each of the others once, with its priority. */
+export async function checkWorkers(world, path, { jobs }) {
+  const { zk, pass, library, consumers } = world;
+  const { PriorityQueue, json } = library;
+  const queue = new PriorityQueue(zk, path, json());
+  await queue.put('bad', 2);
+  await queue.put('worse', 1);
+  await times(jobs, (id) => queue.put(id, 0));
+  const seen = [];
+  const task = ({ data, attempt }) => {
+    seen.push(`${data}:${attempt}`);
+    if (typeof data === 'string') throw new Error(data);
+  };
+  const over = new AbortController();
+  const options = { concurrency: 2, attempts: 2, onError: () => {}, signal: over.signal };
+  const runs = consumers.map((one) => new PriorityQueue(one.zk, path, json()).run(task, options));
+  while ((await queue.size()) > 0) await pass(100);
+  over.abort();
+  await Promise.all(runs);
+  const good = await times(jobs, (id) => `${id}:1`);
+  deepEqual(seen.sort(), [...good, 'bad:1', 'bad:2', 'worse:1', 'worse:2'].sort());
+  for (const expected of ['worse', 'bad']) {
+    const job = await queue.failed.take();
+    equal(job.data, expected);
+    await job.done();
+  }
+  equal(await queue.failed.size(), 0);
 }

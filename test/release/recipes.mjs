@@ -67,7 +67,11 @@ async function continueValues(q, zk) {
 }
 
 async function continueQueues(q, zk) {
-  const next = async (Queue, path) => (await new Queue(zk, path, q.json()).take()).data;
+  const next = async (Queue, path) => {
+    const job = await new Queue(zk, path, q.json()).take();
+    await job.done();
+    return job.data;
+  };
   assert.equal(await next(q.Queue, '/queue'), 'waiting');
   assert.equal(await next(q.PriorityQueue, '/priority-queue'), 'now');
   assert.equal(await next(q.DelayQueue, '/delay-queue'), 'due');

@@ -194,7 +194,9 @@ describe('JSON.stringify', () => {
   it('accepts members, registrations, jobs and the recipes without a start', async () => {
     const queue = new q.Queue(zk, '/json/queue', q.json<number>());
     await queue.put(7);
-    expect(plain(await queue.take())).toMatchObject({ data: 7, isHeld: true });
+    const job = await queue.take();
+    expect(plain(job)).toMatchObject({ data: 7, attempt: 1, isHeld: true });
+    await job.done();
     const service = await new q.Service(zk, '/json/service').start();
     const assignment = new q.PartitionAssignment(zk, '/json/partitions', 1);
     const owner = await assignment.join('me', () => {});

@@ -5,6 +5,7 @@ import { Mutex } from '../../client/recipes/locks/mutex.ts';
 import { ReadWriteLock } from '../../client/recipes/locks/read-write-lock.ts';
 import { Semaphore } from '../../client/recipes/locks/semaphore.ts';
 import { DelayQueue } from '../../client/recipes/queues/delay-queue.ts';
+import type { Job } from '../../client/recipes/queues/job.ts';
 import { PriorityQueue } from '../../client/recipes/queues/priority-queue.ts';
 import { Queue } from '../../client/recipes/queues/queue.ts';
 import type { WorkQueue } from '../../client/recipes/queues/work-queue.ts';
@@ -162,24 +163,49 @@ const delayed: OpenQueue = ({ zk, prng }) => {
 
 const QUEUES = [inOrder, byPriority, delayed];
 
-/** Every item is delivered at least once, to one consumer at a time, and never after `done`. */
-export function queue(seed: number): Exercise {
+/**
+ * Every item is delivered at least once, to one consumer at a time, and never after `done`. With
+ * `runs`, the consumers use `run`, and an item that they give up must be among the failed ones, once.
+ */
+export function queue(seed: number, runs = false): Exercise {
   const open = QUEUES[seed % QUEUES.length] as OpenQueue;
   const breaches: string[] = [];
   const books = new Map<string, Book>();
   /** The items whose `put` succeeded. */
   const there = new Set<string>();
-  const taken = new Set<string>();
+  /** The items for which a consumer has done the work, and so may have removed. */
+  const worked = new Set<string>();
   const done = new Set<string>();
-  const consume = async (life: ReplicaInstance, from: WorkQueue<Item>): Promise<void> => {
-    const job = await from.take();
+  const attempts = new Map<string, number>();
+  const hold = async (life: ReplicaInstance, job: Job<Item>): Promise<void> => {
     const { id, dueMs } = job.data;
     if (done.has(id)) breaches.push(`${life.name} gets ${id}, which is done`);
     if (life.zk.clock.wallMs() < dueMs) breaches.push(`${life.name} gets ${id} too early`);
-    taken.add(id);
+    if (job.attempt <= (attempts.get(id) ?? 0)) breaches.push(`${id} has lost an attempt`);
+    attempts.set(id, job.attempt);
     await books.get(id)?.hold(life, job);
-    if (life.prng.chance(0.1)) await job.release();
-    else if ((await unlessLost(job.done().then(() => true))) === true) done.add(id);
+  };
+  const consume = async (life: ReplicaInstance, from: WorkQueue<Item>): Promise<void> => {
+    const job = await from.take();
+    const { id } = job.data;
+    await hold(life, job);
+    if (life.prng.chance(0.1)) return job.release();
+    worked.add(id);
+    if ((await unlessLost(job.done().then(() => true))) === null) return;
+    if (done.has(id)) breaches.push(`${id} is done twice`);
+    done.add(id);
+  };
+  const runOnce = (life: ReplicaInstance, from: WorkQueue<Item>): Promise<void> => {
+    const stop = new AbortController();
+    const task = async (job: Job<Item>): Promise<void> => {
+      await hold(life, job);
+      stop.abort();
+      if (life.prng.chance(0.3)) throw new Error('failed');
+      worked.add(job.data.id);
+    };
+    // A job that has used up its attempts moves without a task.
+    const onError = (): void => stop.abort();
+    return from.run(task, { concurrency: 2, attempts: 2, onError, signal: stop.signal });
   };
   const produce = async (life: ReplicaInstance, put: Put): Promise<boolean> => {
     const id = `${life.name}:${books.size}`;
@@ -191,16 +217,24 @@ export function queue(seed: number): Exercise {
   const begin = (life: ReplicaInstance): Turn => {
     const { queue: from, put } = open(life);
     return async () => {
-      // Every consumer produces an item first, so none waits forever.
-      while (!(await produce(life, put)));
-      await consume(life, from);
+      // Every consumer first produces as many items as it may take, so none waits forever.
+      for (let i = runs ? 2 : 1; i > 0; i--) while (!(await produce(life, put)));
+      await (runs ? runOnce : consume)(life, from);
     };
   };
   const end = async ([life]: readonly ReplicaInstance[]): Promise<void> => {
     const { queue: from } = open(life as ReplicaInstance);
     while ((await from.size()) > 0) await consume(life as ReplicaInstance, from);
-    const missing = [...there].filter((id) => !taken.has(id));
-    if (missing.length > 0) breaches.push(`nobody got ${missing}`);
+    const failed = new Set<string>();
+    while ((await from.failed.size()) > 0) {
+      const job = await from.failed.take();
+      const { id } = job.data;
+      if (failed.has(id) || done.has(id)) breaches.push(`${id} has ended twice`);
+      failed.add(id);
+      await job.done();
+    }
+    const missing = [...there].filter((id) => !worked.has(id) && !failed.has(id));
+    if (missing.length > 0) breaches.push(`${missing} were lost`);
   };
   return { breaches, begin, end };
 }

@@ -164,6 +164,12 @@ const QUEUES = [
     ...plain('size'),
     put: (queue, limits) => queue.put(1, limits),
     take: takeJob,
+    // It has no timeout, and its signal only ends it.
+    run: async (queue, limits) => {
+      const stop = new AbortController();
+      await queue.put(1, limits);
+      await queue.run(() => stop.abort(), { signal: stop.signal });
+    },
   }),
   methodsOf(
     'Job',

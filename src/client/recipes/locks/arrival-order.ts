@@ -25,7 +25,8 @@ export function tokenOf(name: string, czxid: number): number {
   return Number(INHERITED_TOKEN.exec(name)?.[1] ?? czxid);
 }
 
-function isUnique(number: number): boolean {
+/** False for the numbers at the end of the counter. */
+export function isUnique(number: number): boolean {
   return number >= 0 && number < LAST_NUMBER;
 }
 

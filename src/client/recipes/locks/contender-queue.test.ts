@@ -8,13 +8,11 @@ import {
 import type { TcpProxy } from '../../../../test/kit/tcp-proxy.test-helper.ts';
 import { unlessAborted } from '../../../common/io/abort.ts';
 import type { Client } from '../../client.ts';
-import { json } from '../../data.ts';
 import type { CallOptions } from '../../options.ts';
 import { Barrier } from '../barriers/barrier.ts';
 import { withinLimits } from '../common/deadline.ts';
 import { LeaderLatch } from '../elections/leader-latch.ts';
 import { LeaderSelector } from '../elections/leader-selector.ts';
-import { Queue } from '../queues/queue.ts';
 import type { Lock } from './lock.ts';
 import { Mutex } from './mutex.ts';
 import { ReadWriteLock } from './read-write-lock.ts';
@@ -162,12 +160,6 @@ const WAITING: Readonly<Record<string, Waiting>> = {
   'a write lock': locking(writerAt),
   'a read lock': locking((client, path) => new ReadWriteLock(client, path).read, writerAt),
   'a semaphore': { ...locking((client, path) => new Semaphore(client, path, 1)), door: '/locks' },
-  'a queue': {
-    block: async (path) => () => new Queue(other, path, json()).put(1),
-    wait: async (client, path, limits) =>
-      (await new Queue(client, path, json()).take(limits)).done(),
-    door: '/locks',
-  },
   'a latch': {
     block: async (path) => {
       const latch = await new LeaderLatch(other, path).start();

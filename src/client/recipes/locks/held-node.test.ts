@@ -42,12 +42,14 @@ const OBTAIN: Readonly<Record<string, Obtain>> = {
 };
 
 describe('a grant that is lost on arrival', () => {
-  it.each(Object.entries(OBTAIN))('is replaced by %s', async (_, obtain) => {
+  it.each(Object.entries(OBTAIN))('is replaced by %s', async (name, obtain) => {
     const zk = await connect();
     pauseOnce(zk);
     expect((await obtain(zk, `/${zk.newId()}`))?.isHeld).toBe(true);
-    await soon(async () => (await zk.getEphemerals('/')).length).toBe(1);
-    await soon(() => traces(zk).watches).toBe(1);
+    // A queue's consumer also has a place, and follows two directories.
+    const [ephemerals, watches] = name === 'Queue.take' ? [2, 3] : [1, 1];
+    await soon(async () => (await zk.getEphemerals('/')).length).toBe(ephemerals);
+    await soon(() => traces(zk).watches).toBe(watches);
   });
 
   it('is not reported by a latch', async () => {
@@ -86,4 +88,16 @@ it('run does not start its task if the grant is lost after acquire has checked i
   vi.spyOn(mutex, 'acquire').mockResolvedValueOnce(grant);
   pauseOnce(zk);
   expect(await mutex.run(({ isHeld }) => isHeld)).toBe(true);
+});
+
+it('a lock watches its znode at once, and a job only if it lasts', async () => {
+  const zk = await connect();
+  const queue = new q.Queue(zk, '/short', q.json());
+  await queue.put(1);
+  const reads = vi.spyOn(zk, 'getData');
+  const watched = () => reads.mock.calls.filter(([, how]) => how?.watch !== undefined).length;
+  await (await queue.take()).done();
+  expect(watched()).toBe(0);
+  await new q.Mutex(zk, '/watched').acquire();
+  expect(watched()).toBe(1);
 });

@@ -75,7 +75,8 @@ export class HeldNode implements Grant {
   #releasing: Promise<void> | null = null;
   #stopTimer = (): void => {};
 
-  constructor(zk: Client, created: CreatedNode) {
+  /** A grant that is released within `watchAfterMs` saves the request for its watch. */
+  constructor(zk: Client, created: CreatedNode, watchAfterMs = 0) {
     const { path, stat } = created;
     this.#zk = zk;
     this.#created = created;
@@ -84,7 +85,8 @@ export class HeldNode implements Grant {
     this.#guard = new SessionGuard(zk, path, stat.ephemeralOwner);
     this.signal = this.#guard.signal;
     this.ended = this.#guard.ended;
-    void this.watch();
+    if (watchAfterMs === 0) void this.watch();
+    else this.#stopTimer = zk.clock.after(watchAfterMs, () => void this.watch());
   }
 
   get isHeld(): boolean {

@@ -19,4 +19,8 @@ export class DelayQueue<T> extends WorkQueue<T> {
   protected override delayMs(key: number): number {
     return key - this.zk.clock.wallMs();
   }
+
+  protected override keyOfRetry(key: number): number {
+    return Math.max(key, Math.ceil(this.zk.clock.wallMs()));
+  }
 }

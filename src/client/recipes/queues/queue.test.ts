@@ -1,4 +1,4 @@
-import { describe, expect, vi } from 'vitest';
+import { describe, expect } from 'vitest';
 import { firing } from '../../../../test/kit/recipes/recipes.test-helper.ts';
 import {
   expectWaiting,
@@ -7,9 +7,9 @@ import {
   REACTION_MS,
   replaceSession,
   SimulatedRecipeTestbed,
-  soon,
   untilChildren,
 } from '../../../../test/kit/recipes/simulated.test-helper.ts';
+import { Perm } from '../../../common/protocol/constants.ts';
 import type { Client } from '../../client.ts';
 import { json } from '../../data.ts';
 import { LockLostError } from '../locks/session-guard.ts';
@@ -58,8 +58,11 @@ describe('a queue', () => {
     const job = await taking;
     await expect(queue.take({ timeoutMs: REACTION_MS })).rejects.toThrow('take /waiting');
     await job.release();
-    expect(await drain(queue, 1)).toEqual(['x']);
+    const again = await queue.take();
+    expect([job.attempt, again.attempt, again.data]).toEqual([1, 2, 'x']);
+    await again.done();
     await untilChildren(zk, '/waiting/items', 0);
+    await untilChildren(zk, '/waiting/locks', 0);
   });
 
   it('skips an item that cannot be decoded, and reports its path', async () => {
@@ -76,6 +79,22 @@ describe('a queue', () => {
     for (const path of told) await expect(strict.take()).rejects.toThrow(path);
     await texts.put('3');
     expect(await drain(strict, 1)).toEqual([3]);
+    expect(await texts.take()).toMatchObject({ attempt: 1 });
+  });
+
+  it('keeps apart the consumers of two paths, and of two ACLs', async () => {
+    const acl = [{ scheme: 'world', id: 'anyone', perms: Perm.all - Perm.write }];
+    for (const [path, options] of [
+      ['/a', {}],
+      ['/b', {}],
+      ['/b', { acl }],
+    ] as const) {
+      const queue = new Queue(zk, path, json<string>(), options);
+      await queue.put(path);
+      expect((await queue.take()).data).toBe(path);
+    }
+    const claims = (await zk.getChildren('/b/items')).filter((name) => /^taken/.test(name)).sort();
+    expect((await zk.getACL(`/b/items/${claims[1]}`)).acl).toEqual(acl);
   });
 
   it('keeps waiting for an item across session expiry', async () => {
@@ -88,43 +107,6 @@ describe('a queue', () => {
     await new Queue(zk, '/patient', json<string>()).put('x');
     await (await taking).done();
   });
-
-  async function losePlace(): Promise<void> {
-    const [place] = await zk.getChildren('/slow/locks');
-    await zk.delete(`/slow/locks/${place}`);
-  }
-
-  it.each([
-    ['session', replaceSession],
-    ['place in the line', losePlace],
-  ])(
-    'delivers an item once, although another consumer loses its %s during the claim',
-    async (_, lose) => {
-      const { zk: far, proxy } = await scene.cuttable();
-      const taking = new Queue(far, '/slow', json<string>()).take();
-      await untilChildren(zk, '/slow/locks', 1);
-      const create = far.createWithStat.bind(far);
-      let proceed = (): void => {};
-      const claims = vi.spyOn(far, 'createWithStat').mockImplementationOnce(async (...call) => {
-        await new Promise<void>((resolve) => {
-          proceed = resolve;
-        });
-        return create(...call);
-      });
-      const queue = new Queue(zk, '/slow', json<string>());
-      await queue.put('x');
-      await soon(() => claims.mock.calls.length).toBe(1);
-      await lose(far, proxy);
-      const job = await queue.take();
-      proceed();
-      await expectWaiting(taking);
-      await queue.put('y');
-      const other = await taking;
-      expect([job.data, other.data]).toEqual(['x', 'y']);
-      await job.done();
-      await other.done();
-    },
-  );
 
   it('delivers an item again when its consumer loses its session', async () => {
     const { zk: far, proxy } = await scene.cuttable();
@@ -139,8 +121,9 @@ describe('a queue', () => {
     await far.connected();
     await expect(lost.done()).rejects.toBeInstanceOf(LockLostError);
     await lost.release();
-    expect([await queue.size(), job.signal.aborted]).toEqual([1, false]);
+    expect([await queue.size(), job.signal.aborted, job.attempt]).toEqual([1, false, 2]);
     await job.done();
+    await expect(lost.done()).rejects.toBeInstanceOf(LockLostError);
     expect(await queue.size()).toBe(0);
   });
 });
@@ -153,6 +136,17 @@ describe('a priority queue', () => {
     await queue.put('b', 2);
     expect(await drain(queue, 3)).toEqual(['a', 'b', 'c']);
     await expect(queue.put('d', -1)).rejects.toThrow(RangeError);
+  });
+});
+
+describe('an urgent item', () => {
+  it('is delivered first, although the consumer has chosen before it heard of it', async () => {
+    const queue = new PriorityQueue(zk, '/priority', json<string>());
+    for (const item of ['a', 'c']) await queue.put(item, 5);
+    expect(await drain(queue, 1)).toEqual(['a']);
+    const [, job] = await Promise.all([queue.put('b', 1), queue.take()]);
+    expect(job.data).toBe('b');
+    expect(await queue.take()).toMatchObject({ data: 'c', attempt: 1 });
   });
 });
 

@@ -11,8 +11,8 @@ export interface Division<T> {
   readonly waiters: readonly T[];
 }
 
-/** Read locks (Curator, kazoo, ZooKeeper's recipe), semaphore leases and claimed queue items. */
-const SHARED = /(__READ__|__rlock__|\bread-|\blease-|^taken-\d{16}-.*)\d{10}$/;
+/** Read locks (Curator, kazoo, ZooKeeper's recipe), leases, and a queue's consumers and claims. */
+const SHARED = /(__READ__|__rlock__|\bread-|\blease-|-consumer-lock-|^taken-\d{16}-.*)\d{10}$/;
 const LEASE = /\blease-\d{10}$/;
 /** A member of a double barrier, which neither holds nor waits for a lock. */
 const BARRIER_MEMBER = /^[\da-f]{8}(-[\da-f]{4}){3}-[\da-f]{12}-\d{10}$/;

@@ -50,7 +50,7 @@ describe('a long queue under faults', () => {
   it('delivers in the order of a model', async () => {
     const size = { steps: 1_000, expiries: 3 };
     const { takes, listings } = await checkOrder(await world(), '/queue', size);
-    // Otherwise the test has said little about the index.
+    // Otherwise the test has said little about the events.
     expect(listings).toBeLessThan(0.9 * takes);
   });
 
@@ -75,7 +75,7 @@ describe('a long queue', () => {
     await Promise.all(Array.from({ length: ITEMS - 1 }, (_, i) => put(i + 1)));
   }
 
-  /** A queue with an index, in which nothing is due. */
+  /** A queue that has been listed, in which nothing is due. */
   async function delayed(): Promise<DelayQueue<number>> {
     const queue = new DelayQueue(zk, '/queue', json<number>());
     await fill((item) => queue.put(item, HOUR_MS));
@@ -89,18 +89,28 @@ describe('a long queue', () => {
   it('is listed only at first, even with a new object for each take', async () => {
     const queue = (): Queue<number> => new Queue(zk, '/queue', json<number>());
     await fill((item) => queue().put(item));
-    const listings = vi.spyOn(zk, 'getChildrenWithStat');
+    const listings = vi.spyOn(zk, 'getChildrenUnlimited');
     for (let item = 0; item < ITEMS; item++) {
-      if (item === 100) expect(listings).toHaveBeenCalledTimes(3);
+      if (item === 10) await pass(10_000);
       const job = await queue().take();
       expect(job.data).toBe(item);
       await job.done();
     }
+    expect(listings.mock.calls.filter(([path]) => path === '/queue/items')).toHaveLength(1);
+  });
+
+  it('can be counted and drained although its listing exceeds maxFrameBytes', async () => {
+    const small = await scene.client({ maxFrameBytes: 4_096 });
+    const queue = new Queue(small, '/queue', json<number>());
+    await fill((item) => queue.put(item));
+    await expect(small.getChildren('/queue/items')).rejects.toThrow('maxFrameBytes');
+    expect(await queue.size()).toBe(ITEMS);
+    expect((await queue.take()).data).toBe(0);
   });
 
   it('wakes its consumer when a new item is due, without a listing', async () => {
     const queue = await delayed();
-    const listings = vi.spyOn(zk, 'getChildrenWithStat');
+    const listings = vi.spyOn(zk, 'getChildrenUnlimited');
     const taking = queue.take();
     await expectWaiting(taking);
     const startedAtMs = zk.clock.wallMs();
@@ -133,6 +143,7 @@ describe('a long queue', () => {
 
   it('removes its watch when it is no longer used', async () => {
     await delayed();
+    await pass(2_000);
     expect(await scene.figure('watch_count')).toBe(1);
     await pass(60_000);
     await soon(() => scene.figure('watch_count')).toBe(0);

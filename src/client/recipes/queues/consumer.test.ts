@@ -1,0 +1,105 @@
+import { describe, expect } from 'vitest';
+import {
+  inSimulatedTime,
+  pass,
+  SimulatedRecipeTestbed,
+  soon,
+  untilChildren,
+} from '../../../../test/kit/recipes/simulated.test-helper.ts';
+import type { Client } from '../../client.ts';
+import { json } from '../../data.ts';
+import { DelayQueue } from './delay-queue.ts';
+import { PriorityQueue } from './priority-queue.ts';
+import { Queue } from './queue.ts';
+import type { WorkQueue } from './work-queue.ts';
+
+let scene: SimulatedRecipeTestbed;
+let zk: Client;
+const it = inSimulatedTime(async () => {
+  scene = await SimulatedRecipeTestbed.standalone(['maxClientCnxns=0']);
+  zk = await scene.client({ sessionTimeoutMs: 40_000 });
+});
+
+type Open = (client: Client) => [WorkQueue<number>, (item: number) => Promise<void>];
+
+const KINDS: Readonly<Record<string, Open>> = {
+  Queue: (client) => {
+    const queue = new Queue(client, '/jobs', json<number>());
+    return [queue, (item) => queue.put(item)];
+  },
+  PriorityQueue: (client) => {
+    const queue = new PriorityQueue(client, '/jobs', json<number>());
+    return [queue, (item) => queue.put(item, item)];
+  },
+  DelayQueue: (client) => {
+    const queue = new DelayQueue(client, '/jobs', json<number>());
+    return [queue, (item) => queue.put(item, 20)];
+  },
+};
+
+const upTo = (length: number): number[] => Array.from({ length }, (_, i) => i);
+
+describe.each(Object.entries(KINDS))('the consumers of a %s', (_, open) => {
+  const put = (item: number): Promise<void> => open(zk)[1](item);
+
+  /** Returns the items in the order in which their tasks began. */
+  function work(clients: readonly Client[], task: () => unknown = () => {}, concurrency = 1) {
+    const seen: number[] = [];
+    for (const client of clients) {
+      void open(client)[0].run(({ data }) => seen.push(data) && task(), { concurrency });
+    }
+    return seen;
+  }
+
+  it('drain a backlog with at most five requests for each job', async () => {
+    const items = upTo(320);
+    for (const item of items) await put(item);
+    const clients = await scene.crowd(16);
+    let seen: number[] = [];
+    const requests = await scene.requestsOf(async () => {
+      seen = work(clients);
+      await soon(() => seen.length).toBe(items.length);
+    });
+    expect(seen.toSorted((a, b) => a - b)).toEqual(items);
+    expect(requests / items.length).toBeLessThanOrEqual(5);
+  });
+
+  it.each([
+    ['short jobs', () => {}, 1, 10],
+    ['long jobs', () => new Promise(() => {}), 1, 30],
+    ['long jobs, several each', () => new Promise(() => {}), 2, 45],
+  ])('wake without a storm of requests: %s', async (_, task, concurrency, count) => {
+    const seen = work(await scene.crowd(30), task, concurrency);
+    await untilChildren(zk, '/jobs/locks', 30);
+    await pass(100);
+    const requests = await scene.requestsOf(async () => {
+      for (const item of upTo(count)) await put(item).then(() => pass(60));
+    });
+    expect(seen).toEqual(upTo(count));
+    expect(requests / count).toBeLessThan(7);
+  });
+
+  it('are not held up by those that have stopped', async () => {
+    const options = { sessionTimeoutMs: 40_000 };
+    const stopped = await Promise.all(upTo(8).map(() => scene.cuttable(options)));
+    work(stopped.map((one) => one.zk));
+    await untilChildren(zk, '/jobs/locks', 8);
+    const seen = work([zk]);
+    await untilChildren(zk, '/jobs/locks', 9);
+    for (const { proxy } of stopped) proxy.refuse();
+    for (const item of upTo(5)) await put(item);
+    await pass(500);
+    expect(seen.toSorted()).toEqual(upTo(5));
+  });
+
+  it('leave the last one the items in order', async () => {
+    const others = await scene.crowd(4);
+    work(others);
+    await untilChildren(zk, '/jobs/locks', 4);
+    const seen = work([zk]);
+    await untilChildren(zk, '/jobs/locks', 5);
+    await Promise.all(others.map((client) => client.close()));
+    await Promise.all(upTo(20).map(put));
+    await soon(() => seen).toEqual(upTo(20));
+  });
+});
