@@ -130,12 +130,20 @@ function Changes(props: Props): VNode {
   if (hasCode(history.error, 'noHistory')) {
     return <Note>This server keeps no recent changes, because quoll.historyBytes is 0.</Note>;
   }
+  if (hasCode(history.error, 'noAuth')) {
+    return (
+      <Note>
+        Recent changes need the super user, because this server's HTTP port does not listen on
+        loopback alone. Log in as the super user to see them.
+      </Note>
+    );
+  }
   return (
     <Loaded from={history}>
       {({ items, truncated, oldestZxid }) => (
         <>
           {items.length > 0 && <ChangeTable {...props} items={items} />}
-          {hasLostValue(items) && (
+          {props.isMissing && hasLostValue(items) && (
             <p class="alert warning">
               The value of the deleted znode is no longer in this server's change buffer.{' '}
               <code>quoll undo</code> can restore it from a server's log, an archive or a backup.

@@ -34,7 +34,8 @@ export class ChangeAclFilter {
   of(record: RecordView, reader: AclReader): Sight {
     const { bytes, pathFrom, pathTo } = record;
     if (reader.tenant?.may(Perm.read, bytes, pathFrom, pathTo) === false) return 'none';
-    if (this.allowedThen(record, reader) && this.allowedNow(record, reader)) return 'whole';
+    const isAllowed = this.allowedThen(record, reader) && this.allowedNow(record, reader);
+    if (isAllowed && this.allowedAtPath(record, reader)) return 'whole';
     if (record.code !== ChangeCode.aclChanged) return 'none';
     return this.allowedBefore(record, reader) ? 'revoked' : 'none';
   }
@@ -49,7 +50,7 @@ export class ChangeAclFilter {
     return aclBytes === 0 || this.allows(record.bytes, record.dataTo, aclBytes, reader);
   }
 
-  /** For a deleted znode, its last ACL counts. A new znode at its path is another one. */
+  /** For a deleted znode, its last ACL counts, even if a new znode at its path is readable. */
   private allowedNow(record: RecordView, reader: AclReader): boolean {
     const { changeBuffer } = this;
     if (record.next >= changeBuffer.lastAclChangeAt) return true;
@@ -61,6 +62,18 @@ export class ChangeAclFilter {
     this.indexDeletions();
     const at = this.deletions.size === 0 ? undefined : this.deletions.get(keyOf(record));
     return at === undefined || this.allowedThen(changeBuffer.read(at, this.other), reader);
+  }
+
+  /**
+   * A new znode at the path may hold the same value, as after a restore with a stricter ACL. A
+   * delete has no value, and without it a reader would keep the old znode in its copy.
+   */
+  private allowedAtPath(record: RecordView, reader: AclReader): boolean {
+    const { lastAclChangeAt, lastProtectedCreateAt, state } = this.changeBuffer;
+    if (record.next >= Math.max(lastAclChangeAt, lastProtectedCreateAt)) return true;
+    if (record.code === ChangeCode.deleted) return true;
+    const row = state.tree.find(record.bytes, record.pathFrom, record.pathTo);
+    return row === 0 || reader.aclAllowsRead(state.acls.get(state.tree.acl(row)));
   }
 
   private indexDeletions(): void {

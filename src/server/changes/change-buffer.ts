@@ -62,6 +62,8 @@ export class ChangeBuffer implements Effects, StreamPosition {
   check: number = NO_CHECK;
   /** No ACL has changed after this address. */
   lastAclChangeAt = -1;
+  /** Every znode that was created after this address was readable by everyone. */
+  lastProtectedCreateAt = -1;
   /** Called after each transaction. */
   onCommit: (() => void) | null = null;
   private readonly ring: Writer;
@@ -155,6 +157,7 @@ export class ChangeBuffer implements Effects, StreamPosition {
 
   created(row: Row, path: Uint8Array, from: number, to: number, acl: Acl): void {
     this.add(ChangeCode.created, row, path, from, to, acl, null);
+    if (storedBytes(acl) > 0) this.lastProtectedCreateAt = this.lapAt + this.ring.at;
   }
 
   dataChanged(row: Row, path: Uint8Array, from: number, to: number, acl: Acl): void {
@@ -232,6 +235,8 @@ export class ChangeBuffer implements Effects, StreamPosition {
         const size = view.getInt32(from);
         if (this.makeRoom(size)) this.ring.copy(view, from, from + size);
         if (record.code === ChangeCode.aclChanged) this.lastAclChangeAt = this.lapAt + this.ring.at;
+        if (record.code === ChangeCode.created && record.aclBytes > 0)
+          this.lastProtectedCreateAt = this.lapAt + this.ring.at;
         from += size;
       }
       if (this.hasOverflowed) this.restart(zxid, check);

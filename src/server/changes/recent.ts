@@ -7,6 +7,7 @@ import { type Acl, decodeStoredAcl } from '../../core/state/acl.ts';
 import type { AclReader, ChangeAclFilter } from './change-acl-filter.ts';
 import type { ChangeBuffer } from './change-buffer.ts';
 import { NO_EFFECT, type RecordView, STAT_AT } from './record.ts';
+import { mayReplay, type ReplayingClient } from './replay-rule.ts';
 import { SubscriptionScope } from './subscription-scope.ts';
 
 export interface RecentChange {
@@ -41,7 +42,8 @@ export interface RecentOptions {
 
 /**
  * The changes at one path that the reader may see, at most `limit` of them and `bytesMax` of data.
- * It scans the history from its end, all of it for a path with few changes.
+ * It scans the history from its end, all of it for a path with few changes. Null if the reader may
+ * not replay: HTTP callers share their sessions, so the age of a session proves nothing.
  */
 export async function recentChanges(
   {
@@ -49,9 +51,10 @@ export async function recentChanges(
     aclFilter,
   }: { readonly changeBuffer: ChangeBuffer; readonly aclFilter: ChangeAclFilter },
   path: string,
-  reader: AclReader,
+  reader: AclReader & ReplayingClient,
   { limit, bytesMax, pause }: RecentOptions,
-): Promise<RecentChanges> {
+): Promise<RecentChanges | null> {
+  if (!mayReplay(reader)) return null;
   const changes: RecentChange[] = [];
   const scope = new SubscriptionScope(path, Scope.node);
   const record = changeBuffer.newView();

@@ -50,6 +50,8 @@ class Tap {
   }
 
   readonly tenant = null;
+  readonly identities = { isSuper: false, isLocal: true };
+  readonly acceptedZxid = 0;
 
   aclAllowsRead(acl: Acl) {
     return acl.open || acl.entries.some(({ id }) => id === '10.0.0.1');
@@ -256,7 +258,7 @@ describe('ACLs', () => {
     expect((await recentChanges(hub, '/opened', tap, limits)).changes).toHaveLength(1);
   });
 
-  it('the last ACL of a deleted znode counts, not that of a new one at its path', () => {
+  it('the last ACL of a deleted znode counts, and so does that of a new one at its path', () => {
     const { zk, now, subscribe } = setUp();
     const start = now();
     for (const [path, last] of [
@@ -270,9 +272,24 @@ describe('ACLs', () => {
     }
     zk.setACL('/', OPEN);
     expect(subscribe('/a', start).lines).toEqual(['revoked /a', 'created /a second']);
-    expect(subscribe('/b', start).lines.join()).toBe(
-      'created /b first,aclChanged /b first,deleted /b',
-    );
+    expect(subscribe('/b', start).lines).toEqual(['revoked /b', 'deleted /b']);
+  });
+
+  it.each([
+    ['created protected', [THEIRS], ['deleted /a']],
+    ['protected later', [OPEN, THEIRS], ['deleted /a', 'revoked /a']],
+    ['readable', [MINE], ['created /a old', 'deleted /a', 'created /a new']],
+  ])('an old value at the path of a znode that is %s', (_, [first, later], expected) => {
+    const { zk, now, subscribe, changeBuffer } = setUp();
+    const start = now();
+    zk.create('/a', 'old');
+    zk.delete('/a');
+    zk.create('/a', 'new', 0, first);
+    if (later) zk.setACL('/a', later);
+    expect(subscribe('/a', start).lines).toEqual(expected);
+    const saved = Buffer.concat(changeBuffer.save());
+    changeBuffer.load(changeBuffer.oldest, saved);
+    expect(subscribe('/a', start).lines).toEqual(expected);
   });
 
   it('a setACL neither reveals a hidden znode nor hides a deleted one', () => {

@@ -37,7 +37,14 @@ export interface SeenStream {
 
 interface Transaction {
   readonly zxid: number;
-  readonly changes: readonly { readonly path: string; readonly text: string }[];
+  readonly changes: readonly ExpectedChange[];
+}
+
+interface ExpectedChange {
+  readonly path: string;
+  readonly text: string;
+  /** A protected znode has since had its path, which hides the value from a reader that lags. */
+  mayBeHidden: boolean;
 }
 
 const TYPES: Readonly<Record<string, string>> = { changed: 'dataChanged' };
@@ -54,10 +61,12 @@ export function checkChanges(
   );
   const unchecked = new Set(listings);
   const hidden = new Set<string>();
+  const values = new Map<string, ExpectedChange[]>();
   const model = new EnsembleModel();
   for (const command of entries.flatMap(commandsOf)) {
     const { zxid, changes } = model.apply(command);
-    if (changes.length > 0) transactions.push({ zxid, changes: visible(model, changes, hidden) });
+    if (changes.length > 0)
+      transactions.push({ zxid, changes: visible(model, changes, hidden, values) });
     for (const stream of unchecked) {
       if (stream.batches[0]?.zxid !== zxid) continue;
       unchecked.delete(stream);
@@ -68,7 +77,13 @@ export function checkChanges(
   return [...breaches, ...streams.flatMap((stream) => checkStream(stream, transactions))];
 }
 
-function visible(model: Model, changes: string[], hidden: Set<string>): Transaction['changes'] {
+/** `values` has, by path, the visible changes with a value that nothing can hide so far. */
+function visible(
+  model: Model,
+  changes: string[],
+  hidden: Set<string>,
+  values: Map<string, ExpectedChange[]>,
+): ExpectedChange[] {
   return changes.flatMap((change) => {
     const [kind = '', path = ''] = change.split(' ');
     const node = kind === 'deleted' ? undefined : model.nodes.get(path);
@@ -77,7 +92,15 @@ function visible(model: Model, changes: string[], hidden: Set<string>): Transact
     const type = TYPES[kind] ?? kind;
     const stat = node === undefined ? null : model.stat(path);
     const text = describe({ type, path, data: node?.data ?? undefined, stat });
-    return hidden.has(path) ? [] : [{ path, text }];
+    const earlier = values.get(path) ?? [];
+    values.set(path, earlier);
+    if (hidden.has(path)) {
+      for (const one of earlier.splice(0)) one.mayBeHidden = true;
+      return [];
+    }
+    const expected = { path, text, mayBeHidden: false };
+    if (kind !== 'deleted') earlier.push(expected);
+    return [expected];
   });
 }
 
@@ -104,11 +127,16 @@ function checkStream(stream: SeenStream, transactions: readonly Transaction[]): 
     const isRepeat = batch.type === 'transaction' ? batch.zxid <= zxid : batch.zxid < zxid;
     if (isRepeat) return [`${name} got zxid ${batch.zxid} after ${zxid}`];
     zxid = batch.zxid;
+    const isHidden = (one?: Transaction): boolean =>
+      one !== undefined && one.zxid < zxid && one.changes.every(({ mayBeHidden }) => mayBeHidden);
+    while (isHidden(expected.at(-1))) expected.pop();
     const next =
       (expected.at(-1)?.zxid ?? Number.POSITIVE_INFINITY) <= zxid ? expected.pop() : null;
     if (next && next.zxid < zxid) return [`${name} missed zxid ${next.zxid}`];
     const got = batch.changes.map(describe);
-    const wanted = next?.changes.map(({ text }) => text) ?? [];
+    const wanted = (next?.changes ?? [])
+      .filter(({ text, mayBeHidden }) => !mayBeHidden || got.includes(text))
+      .map(({ text }) => text);
     if (String(got) !== String(wanted)) {
       return [`${name} got [${got}] at zxid ${zxid}, expected [${wanted}]`];
     }

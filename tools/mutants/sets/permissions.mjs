@@ -20,7 +20,7 @@ export default {
     checksIn('src/server/replica/watches/event.ts'),
     {
       path: 'src/server/changes/change-acl-filter.ts',
-      functions: ['of', 'allowedThen', 'allowedNow', 'allows'],
+      functions: ['of', 'allowedThen', 'allowedNow', 'allowedAtPath', 'allows'],
     },
     checksIn('src/server/changes/subscription.ts'),
     'src/core/state/acl-rules.ts',

@@ -19,7 +19,8 @@ function newPool() {
     for (const { stream } of server.context.connections) stream.destroy();
   });
   const status = { phase: 'running', clients: server.port, serving: () => true, measure() {} };
-  const pool = new SessionPool({ status, config: { maxClientCnxns: 0 } } as unknown as HttpHost);
+  const config = { maxClientCnxns: 0, http: { admin: null } };
+  const pool = new SessionPool({ status, config } as unknown as HttpHost);
   return (principal: Principal) => pool.use(principal, async (session) => session);
 }
 

@@ -1,3 +1,5 @@
+import { isLoopbackHost } from '../../../common/protocol/server-line.ts';
+import { NOTHING_WITHHELD } from '../../changes/replay-rule.ts';
 import type { ProcessStatus } from '../process-status.ts';
 import { ConcurrencyLimit } from './concurrency-limit.ts';
 import { HttpError, notServing } from './errors.ts';
@@ -19,12 +21,15 @@ interface Shared {
 /** Opening a session is a replicated write, so the requests of one principal share theirs. */
 export class SessionPool {
   private readonly status: ProcessStatus;
+  /** Only this machine reaches the port, so its callers are exempt from the rule on replay. */
+  private readonly isOnLoopback: boolean;
   private readonly shared = new Map<string, Shared>();
   private readonly limits: Record<SessionUse, ConcurrencyLimit<object>>;
 
   constructor({ status, config }: HttpHost) {
     const callerMax = Math.max(config.maxClientCnxns || STREAMS_MAX, CALLER_STREAMS_MAX);
     this.status = status;
+    this.isOnLoopback = config.http.admin !== null && isLoopbackHost(config.http.admin.host);
     this.limits = {
       requests: new ConcurrencyLimit(status, 'http-sessions', POOLED_SESSIONS_MAX),
       events: new ConcurrencyLimit(status, 'http-streams', STREAMS_MAX, callerMax),
@@ -47,6 +52,7 @@ export class SessionPool {
       session = new InProcessSession(clients, principal, use);
       void session.closed.then(release);
       await session.open(principal);
+      if (this.isOnLoopback) session.connection.acceptedZxid = NOTHING_WITHHELD;
       return session;
     } catch (error) {
       if (session === undefined) release();

@@ -6,14 +6,13 @@ import {
   AdjustFlag,
   CHANGES_PATH,
   formatPosition,
-  NO_CHECK,
   Scope,
-  type StreamPosition,
   SubscribeFlag,
 } from '../../../common/protocol/changes.ts';
 import { Err } from '../../../common/protocol/constants.ts';
 import { isValidPath } from '../../../common/protocol/paths.ts';
 import type { DetailsWriter } from '../../changes/page-writer.ts';
+import { withheldToZxid } from '../../changes/replay-rule.ts';
 import { SubscriptionScope } from '../../changes/subscription-scope.ts';
 import type { Caller } from '../caller.ts';
 import { exceedsStreamLimit } from '../limits/watch-limits.ts';
@@ -77,15 +76,6 @@ function startSubscription(caller: Caller, reader: Reader): number {
   const start = (flags & SubscribeFlag.listing) === 0 ? position : null;
   subscriptions.subscribe({ ...options, withheldToZxid: withheldToZxid(caller, start) }, start);
   return Err.ok;
-}
-
-/**
- * The buffer holds deleted and overwritten values, which ZooKeeper shows to no later client. A
- * checksum proves that the client was present at its position, but any client can guess a zxid.
- */
-function withheldToZxid({ identities, acceptedZxid }: Caller, from: StreamPosition | null): number {
-  const isGuessable = from?.check === NO_CHECK;
-  return isGuessable && !identities.isSuper && !identities.isLocal ? acceptedZxid : -1;
 }
 
 export function adjustSubscription(caller: Caller, reader: Reader): number {

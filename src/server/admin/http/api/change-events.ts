@@ -1,5 +1,6 @@
 import type { Reader } from '../../../../common/base/reader.ts';
 import { Writer } from '../../../../common/base/writer.ts';
+import { withResolvers } from '../../../../common/io/resolvers.ts';
 import { readPage, type WireChange } from '../../../../common/protocol/change-pages.ts';
 import {
   describePositionError,
@@ -14,6 +15,7 @@ import {
 } from '../../../../common/protocol/changes.ts';
 import { decodeRecord } from '../../../../common/protocol/codec.ts';
 import { Err, Op } from '../../../../common/protocol/constants.ts';
+import { withheldToZxid } from '../../../changes/replay-rule.ts';
 import type { Subscriptions } from '../../../changes/subscriptions.ts';
 import { zxidHex } from '../../four-letter/format.ts';
 import type { ChangeEvent } from '../api-types.ts';
@@ -35,7 +37,8 @@ export interface ChangeRequest {
 
 /**
  * Subscribes the session, and passes the text of server-sent events to `send`. A slow reader only
- * holds the subscription back. Rejects if the position is not in the history.
+ * holds the subscription back. Rejects if the position is not in the history, or if the caller may
+ * not replay from it.
  */
 export async function subscribeEvents(
   { outgoing }: HttpCall,
@@ -54,9 +57,12 @@ export async function subscribeEvents(
     session.callExtension(OP_ADJUST_SUBSCRIPTION, body.written()).catch(() => {});
   };
   outgoing.on('drain', returnCredit);
+  const firstPage = withResolvers<HttpError | null>();
   session.onPage = (code, page) => {
-    if (code !== Err.ok) {
-      send(`event: failure\ndata: ${JSON.stringify(refusal(code, page.i64()))}\n\n`);
+    const failure = code === Err.ok ? null : refusal(code, page.i64());
+    firstPage.resolve(failure);
+    if (failure !== null) {
+      send(`event: failure\ndata: ${JSON.stringify(failure)}\n\n`);
       session.close();
       return;
     }
@@ -66,13 +72,15 @@ export async function subscribeEvents(
     queueMicrotask(returnCredit);
   };
   send(`event: ready\nid: ${formatPosition(from)}\ndata: ${readyData(session)}\n\n`);
-  // The HTTP API offers the whole buffer, because by default it serves only this machine.
-  session.connection.acceptedZxid = -1;
   const { path, scope, withData } = request;
   const body = new Writer();
   const flags = withData ? 0 : SubscribeFlag.withoutData;
   encodeSubscribe(body, { id: ID, path, scope, flags, from, credit: WINDOW_BYTES });
   await session.callExtension(OP_SUBSCRIBE, body.written());
+  if (withheldToZxid(session.connection, from) < from.zxid) return;
+  // After a `failure` event, an EventSource would ask for the same position again, for ever.
+  const failure = await Promise.race([firstPage.promise, session.closed]);
+  if (failure) throw failure;
 }
 
 /** An EventSource cannot read the header that marks read-only mode. */

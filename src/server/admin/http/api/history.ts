@@ -8,6 +8,7 @@ import { type RecentChange, recentChanges } from '../../../changes/recent.ts';
 import type { Connection } from '../../../port/connection.ts';
 import { zxidHex } from '../../four-letter/format.ts';
 import type { AclItem, NodeHistory, PastChange } from '../api-types.ts';
+import { HttpError } from '../errors.ts';
 import { AuthorizedTreeView } from '../tree-view.ts';
 import { aclItems } from './acl-schema.ts';
 import { subscriptionsOf } from './change-events.ts';
@@ -15,6 +16,8 @@ import { type Route, route } from './route.ts';
 import { limitSchema, nodeStatOf, pathSchema, statSchema } from './schemas.ts';
 
 const DATA_BYTES_MAX = 4 * 2 ** 20;
+const NEEDS_SUPER_USER =
+  'recent changes need the super user, because the HTTP port does not listen on loopback alone';
 
 const change = z.object({
   type: z.enum(['created', 'dataChanged', 'aclChanged', 'deleted']),
@@ -43,6 +46,7 @@ export const HISTORY_ROUTE: Route = route(
       bytesMax: Math.max(DATA_BYTES_MAX, call.port.config.juteMaxbuffer),
       pause: () => view.pause(),
     });
+    if (found === null) throw new HttpError(403, 'noAuth', NEEDS_SUPER_USER);
     return {
       items: found.changes.map((one) => ({
         ...itemOf(one),
