@@ -23,7 +23,7 @@ async function start(...lines: string[]) {
 it('deletes a subtree only up to the confirmed count', async () => {
   const { zk, post } = await start();
   const counted = { status: 200, znodes: 4, ephemerals: 1, bytes: 4 };
-  expect(await post('delete?path=/app', { dryRun: true })).toEqual(counted);
+  expect(await post('delete?path=/app', { dryRun: true })).toMatchObject(counted);
   expect(await post('delete?path=/app', {})).toMatchObject({ status: 400 });
   expect(await post('delete?path=/app', { znodes: 3 })).toMatchObject({
     status: 409,

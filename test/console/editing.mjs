@@ -152,7 +152,7 @@ export function editingTests() {
     await screenshot('delete');
     await zk.create('/archive/kafka/late');
     await button('Delete 1,504 znodes').click();
-    await see('nothing was deleted');
+    await see('has changed since the preview');
     await button('Count').click();
     await page.getByLabel('Delete the whole subtree').check();
     await submit('Delete 1,505 znodes');

@@ -17,6 +17,21 @@ export interface DeleteOptions extends ListOptions {
   readonly dryRun?: boolean | undefined;
   /** The count that the user confirmed. A larger subtree fails with `conflict`, and stays whole. */
   readonly confirmedZnodes?: number | undefined;
+  readonly preview?: DeletePreview | undefined;
+}
+
+/**
+ * What the user has confirmed. A znode that was created or written after it fails the deletion with
+ * `conflict`. Znodes that have gone do not, because nothing that the user has not seen is lost.
+ */
+export interface DeletePreview {
+  /** The server's zxid when the preview began. */
+  readonly zxid: number;
+  /**
+   * Throws if the subtree has a newer znode by now. It runs just before an atomic deletion, because
+   * that compares no zxids, and the listing may be seconds old.
+   */
+  readonly recheck?: (() => Promise<void>) | undefined;
 }
 
 export interface DeleteReport {
@@ -38,18 +53,21 @@ export async function deleteSubtree(
   checkWritable(tree, root);
   await checkDeletable(tree, root);
   const listed = await listSubtree(tree, root, options);
-  const { confirmedZnodes = listed.length } = options;
-  if (listed.length > confirmedZnodes) {
-    const message = `${root} now has ${listed.length} znodes instead of ${confirmedZnodes}; nothing was deleted`;
-    throw new SubtreeError('conflict', message);
-  }
+  const { preview } = options;
+  const newer = preview && listed.find(({ stat }) => stat.mzxid > preview.zxid);
+  if (newer !== undefined) throw changedSincePreview(newer.path);
+  checkConfirmed(root, listed.length, options);
   options.signal?.throwIfAborted();
   const pathBytes = listed.reduce((sum, { path }) => sum + Buffer.byteLength(path), 0);
+  const atOnce = (): Promise<boolean> =>
+    deleteAtOnce(tree, root, listed.length, pathBytes, preview);
+  const inOneMulti = (): Promise<boolean> => deleteInOneMulti(tree, root, listed, preview);
+  // The recursive delete is faster, but only a multi compares versions.
+  const [first, second] = preview === undefined ? [atOnce, inOneMulti] : [inOneMulti, atOnce];
   const isDone =
     !options.dryRun &&
     fitsOneDeletion(listed.length, pathBytes) &&
-    ((await deleteAtOnce(tree, root, listed.length, pathBytes)) ||
-      (await deleteInOneMulti(tree, listed)));
+    ((await first()) || (await second()));
   if (!isDone) await checkDeletions(tree, root, [root, ...(await samplesOf(listed))], options);
   if (!isDone && !options.dryRun) await deleteEach(tree, root, listed, options);
   return {
@@ -57,6 +75,13 @@ export async function deleteSubtree(
     ephemerals: listed.filter(({ stat }) => stat.ephemeralOwner !== 0n).length,
     bytes: listed.reduce((sum, { stat }) => sum + stat.dataLength, 0),
   };
+}
+
+export function checkConfirmed(root: string, znodes: number, options: DeleteOptions): void {
+  const { confirmedZnodes = znodes } = options;
+  if (znodes <= confirmedZnodes) return;
+  const message = `${root} now has ${znodes} znodes instead of ${confirmedZnodes}; nothing was deleted`;
+  throw new SubtreeError('conflict', message);
 }
 
 /**
@@ -68,9 +93,11 @@ export async function deleteAtOnce(
   root: string,
   znodes: number,
   pathBytes: number,
+  preview: DeletePreview | undefined,
 ): Promise<boolean> {
   const fits = fitsOneDeletion(znodes, pathBytes);
   if (tree.deleteAtomically === undefined || !fits || znodes === 1) return false;
+  await preview?.recheck?.();
   try {
     await tree.deleteAtomically(root, znodes);
     return true;
@@ -86,10 +113,41 @@ export async function deleteAtOnce(
 }
 
 /** False if single deletes may still succeed, as they do if another client has deleted a znode. */
-async function deleteInOneMulti(tree: TreeClient, listed: readonly Listed[]): Promise<boolean> {
-  const changes = await mapPaced(listed, ({ path }): PlannedChange => ({ kind: 'delete', path }));
+async function deleteInOneMulti(
+  tree: TreeClient,
+  root: string,
+  listed: readonly Listed[],
+  preview: DeletePreview | undefined,
+): Promise<boolean> {
+  const changes = await mapPaced(listed, (znode) => deletionOf(znode, preview));
   if (requestBytes(tree, changes) > tree.requestBytesMax) return false;
-  return (await unless(tree.commit(changes.reverse()), 'noNode')) !== null;
+  await preview?.recheck?.();
+  return wasDeleted(tree.commit(changes.reverse()), root, preview);
+}
+
+function deletionOf({ path, stat }: Listed, preview: DeletePreview | undefined): PlannedChange {
+  return { kind: 'delete', path, version: preview && stat.version };
+}
+
+/** False if a znode was already gone. */
+async function wasDeleted(
+  commit: Promise<void>,
+  path: string,
+  preview: DeletePreview | undefined,
+): Promise<boolean> {
+  try {
+    return (await unless(commit, 'noNode')) !== null;
+  } catch (error) {
+    throw preview && hasCode(error, 'badVersion', 'notEmpty') ? changedSincePreview(path) : error;
+  }
+}
+
+export function changedSincePreview(path: string): SubtreeError {
+  const advice = 'preview it again, or use "quoll rm -r" for a subtree that never stops changing';
+  return new SubtreeError(
+    'conflict',
+    `${path} has changed since the preview, and was not deleted; ${advice}`,
+  );
 }
 
 /** One child for each ACL that a parent has. */
@@ -135,15 +193,16 @@ async function deleteEach(
   tree: TreeClient,
   root: string,
   listed: readonly Listed[],
-  options: StepOptions,
+  options: DeleteOptions,
 ): Promise<void> {
   const runner = new PhaseRunner(options, 'delete', listed.length);
   const commit = mergedCommit(tree);
+  const { preview } = options;
   let deleted = 0;
   try {
     for (const level of await deepestFirst(listed)) {
-      await runner.each(level, async ({ path }) => {
-        if ((await unless(commit([{ kind: 'delete', path }]), 'noNode')) !== null) deleted++;
+      await runner.each(level, async (znode) => {
+        if (await wasDeleted(commit([deletionOf(znode, preview)]), znode.path, preview)) deleted++;
       });
     }
   } catch (error) {

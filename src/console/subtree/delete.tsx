@@ -24,7 +24,7 @@ export function DeleteSubtree({ node: { path, czxid }, onClose }: EditProps<Targ
       return KEEP_OPEN;
     }
     // After a failure, the user confirms a new count.
-    await run({ path }, { znodes: counted.znodes, czxid }).finally(() => setCounted(null));
+    await run({ path }, { plan: counted.plan, czxid }).finally(() => setCounted(null));
     location.hash = linkTo('tree', parentPath(path));
     return undefined;
   };

@@ -249,11 +249,13 @@ export interface PathList {
   paths: string[];
 }
 
-/** POST /subtree/delete?path {znodes | dryRun}. The counts include the root. */
+/** POST /subtree/delete?path {plan | znodes | dryRun}. The counts include the root. */
 export interface Deletion {
   znodes: number;
   ephemerals: number;
   bytes: number;
+  /** Only from a dry run. */
+  plan?: string | undefined;
 }
 
 /** Part of the response to a copy, move, import or ACL change. */

@@ -29,7 +29,7 @@ export const ROUTE_NOTES: Readonly<Record<string, string>> = {
   'GET /children':
     'Names are unsorted by default. With `order=name`, `/children` sorts them by their first 2,048 bytes, and orders numbers within names by value. Sorted pages also have the fields `previous` (the cursor of the preceding page), `offset` (the number of names on all preceding pages) and `matches` (the number of names on all pages). The parameter `around=NAME` returns the sorted page that contains `NAME`. The server scans all children for each sorted page, so leave out `order` when you list all children of a large parent.',
   'POST /subtree/delete':
-    '`znodes` is required unless `dryRun` is true. The deletion is [atomic](../client/client.md#server-extensions) for up to 50,000 znodes.',
+    'Pass the `plan` that a dry run returned. The request then fails with status 409 (`conflict`) if a znode in the subtree was created or written after that dry run. To delete a subtree whatever has been written to it, pass `znodes` instead, which only limits its size. The deletion is [atomic](../client/client.md#server-extensions) for up to 50,000 znodes. A larger subtree is deleted in parts, so a write during the deletion can stop it halfway.',
   'POST /subtree/copy': '`to` is the destination path. `acl: false` leaves the ACLs out.',
   'POST /subtree/move': 'The fields have the same meaning as in a copy.',
   'GET /subtree/export':

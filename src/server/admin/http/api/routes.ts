@@ -9,6 +9,7 @@ import { RESTRICTIONS_ROUTE } from './restrictions.ts';
 import type { Route } from './route.ts';
 import { SESSION_ROUTES } from './sessions.ts';
 import { STATUS_ROUTE } from './status.ts';
+import { SUBTREE_DELETE_ROUTE } from './subtree-delete.ts';
 import { SUBTREE_ROUTES } from './subtrees.ts';
 import { TENANT_ROUTES } from './tenants.ts';
 import { WATCH_ROUTE } from './watch.ts';
@@ -19,6 +20,7 @@ export { API_PREFIX } from './route.ts';
 export const ROUTES: readonly Route[] = [
   ...NODE_ROUTES,
   ...LISTING_ROUTES,
+  SUBTREE_DELETE_ROUTE,
   ...SUBTREE_ROUTES,
   WATCH_ROUTE,
   HISTORY_ROUTE,

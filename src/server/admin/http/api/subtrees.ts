@@ -25,12 +25,10 @@ import { czxidSchema as czxid, ExpectedZnode } from './expected-znode.ts';
 import { PlanCheck, planSchema as plan } from './preview.ts';
 import { type Route, readBody, route } from './route.ts';
 import { pathSchema, when } from './schemas.ts';
-import { deleteRecursively } from './subtree-delete.ts';
 import {
   JOB_BYTES_MAX,
   JOB_ZNODES_MAX,
   runJob,
-  runWithProgress,
   runWriting,
   type SubtreeJob,
   tooLarge,
@@ -73,32 +71,6 @@ const transfer = z.object({
 });
 
 export const SUBTREE_ROUTES: readonly Route[] = [
-  route(
-    {
-      method: 'POST',
-      path: '/subtree/delete',
-      summary: 'Count or delete a znode and its descendants',
-      query,
-      body: z
-        .strictObject({
-          znodes: z
-            .int()
-            .min(1)
-            .optional()
-            .describe('From a dry run. A larger subtree is refused.'),
-          dryRun,
-          czxid,
-        })
-        .meta(when('dryRun', [true], {}, { required: ['znodes'] })),
-      response: z.object({ znodes: z.int(), ephemerals: z.int(), bytes: z.int() }),
-    },
-    async (call, { path }, body) => {
-      const confirmed = body.dryRun ? null : body.znodes;
-      if (confirmed === undefined) throw badRequest('znodes: is required; a dryRun counts them');
-      const root = await ExpectedZnode.check(call, path, body.czxid);
-      return runWithProgress(call, (job) => deleteRecursively(call, job, path, confirmed), root);
-    },
-  ),
   route(
     {
       method: 'POST',
