@@ -34,79 +34,55 @@ describe.each([true, false])('with keeperExtensions=%s', async (hasCheckStat) =>
     expect(await paths('/age --older-than 90d --delete -n -d 2')).toEqual(['/age/old/leaf']);
   });
 
-  describe('with parents that are 90 days old', () => {
-    const PRUNE = '--older-than 90d --delete';
-    /** Everything that exists is old from now on, and every later write is young. */
-    async function age() {
-      const tick = async () => (await zk.setData('/', '')).mtime;
-      const mtime = await tick();
-      await expect.poll(tick).toBeGreaterThan(mtime);
-      const now = vi.spyOn(Date, 'now').mockReturnValue(mtime + 90 * DAY_MS);
-      onTestFinished(() => now.mockRestore());
-    }
+  describe('with znodes that have had children', () => {
     const use = async (parent: string) => zk.delete(await zk.create(`${parent}/lock`));
 
-    it('skips those that were used since the first write to a young znode', async () => {
-      await create('/u/a-used', '/u/b-together/lock', '/u/c-earlier', '/u/d-leaked');
-      await age();
-      await use('/u/c-earlier');
-      await zk.multi().create('/u/y-first').delete('/u/b-together/lock').commit();
-      await use('/u/a-used');
-      await create('/u/x-later', '/u/z-last');
-      const since = new Date((await zk.getData('/u/y-first')).stat.mtime).toISOString();
-      expect(await paths(`/u ${PRUNE} -n`)).toEqual(['/u/c-earlier', '/u/d-leaked']);
-      const named = await find(`/u ${PRUNE} -y --name a-*`);
-      expect(named.out).toBe('deleted 0 znodes; skipped 0 that had changed, and 1 in use\n');
-      const { out, err } = await find(`/u ${PRUNE} -y --json`);
-      expect(err).toContain(`Checked for use since ${since}: skipping 2 znodes`);
-      expect(JSON.parse(out)).toMatchObject({ deleted: 2, inUse: 2, useCheckedSince: since });
-    });
-
-    it('skips all that have had children if no znode is young', async () => {
+    it('skips them all without a marker, and prints the command that uses one', async () => {
       await create('/unknown/used', '/unknown/never');
-      await age();
       await use('/unknown/used');
-      for (const deleted of [1, 0]) {
-        const { out, err } = await find(`/unknown ${PRUNE} -y --json`);
-        expect(err).toMatch(/Could not check.* skipping 1 znode .* \/unknown\/marker/);
-        expect(JSON.parse(out)).toMatchObject({ deleted, unchecked: 1, useCheckedSince: null });
-      }
-      expect(await zk.getChildren('/unknown')).toEqual(['used']);
-      await create('/unknown/marker');
-      expect(await paths(`/unknown ${PRUNE} -n`)).toEqual(['/unknown/used']);
+      const { out, err } = await find(`/unknown ${DELETE} -y --json`);
+      expect(JSON.parse(out)).toMatchObject({ deleted: 1, inUse: 0, unchecked: 1 });
+      const [, marker = '', command = ''] = /such as (\S+)\. .* run "quoll (.*)"/.exec(err) ?? [];
+      await create(marker);
+      await runWithStdio(command.split(' '));
+      expect(await zk.getChildren('/unknown')).toEqual([]);
     });
 
-    it('skips them too until a young znode has half of that age', async () => {
-      const now = vi.spyOn(Date, 'now');
+    it('does not take the time of their last use from a younger znode', async () => {
+      await create('/guess/lock');
+      await use('/guess/lock');
+      await create('/guess/settings');
+      const { mtime } = (await zk.getData('/guess/lock')).stat;
+      await expect
+        .poll(async () => (await zk.setData('/guess/settings', '')).mtime)
+        .toBeGreaterThan(mtime);
+      const now = vi.spyOn(Date, 'now').mockReturnValue(mtime + 90 * DAY_MS);
       onTestFinished(() => now.mockRestore());
-      const times = { version: 0, aversion: 0, ctime: 0, mtime: 0 };
-      const znodes = ['/recent', '/recent/slow'].map((path) => ({ path, counter: 1, ...times }));
-      const input = JSON.stringify({
-        format: 'quoll-subtree',
-        version: 2,
-        root: '/recent',
-        znodes,
-      });
-      await runWithStdio(['load', '-', '--server', server.connectString], { input });
-      await use('/recent/slow');
-      await create('/recent/marker');
-      const { mtime } = (await zk.getData('/recent/marker')).stat;
-      const deletedAfter = async (waitedMs: number) => {
-        now.mockReturnValue(mtime + waitedMs);
-        return paths(`/recent ${PRUNE} -n`);
-      };
-      expect(await deletedAfter(0)).toEqual([]);
-      expect(await deletedAfter(45 * DAY_MS - 1)).toEqual([]);
-      expect(await deletedAfter(45 * DAY_MS)).toEqual(['/recent/slow']);
+      expect(await paths('/guess --older-than 90d --delete -n')).toEqual([]);
     });
 
-    it('keeps one that an earlier run has emptied', async () => {
-      await create('/emptied/parent/leaf');
-      await age();
-      await zk.setData('/emptied', '');
-      expect((await find(`/emptied ${PRUNE} -y -d 2`)).out).toContain('deleted 1 znode;');
-      const { out, err } = await find(`/emptied ${PRUNE} -n -d 2`);
-      expect([out, err]).toEqual(['', expect.stringMatching(/^Checked .* skipping 1 znode /)]);
+    it.each(['znode', 'zxid'])('deletes those that are unused since a %s', async (kind) => {
+      const root = `/since-${kind}`;
+      await create(`${root}/used`, `${root}/unused`);
+      await use(`${root}/unused`);
+      const { pzxid } = (await zk.getData(`${root}/unused`)).stat;
+      const marker =
+        kind === 'zxid' ? `0x${pzxid.toString(16)}` : await zk.create(`${root}/marker`);
+      await use(`${root}/used`);
+      // Only the creation of a marker counts.
+      if (kind === 'znode') await zk.setData(marker, 'a note');
+      const { out, err } = await find(`${root} ${DELETE} -y --unused-since ${marker}`);
+      expect(out).toBe('deleted 1 znode; skipped 0 that had changed, and 1 in use\n');
+      expect(err).toContain('Skipping 1 znode whose children have changed since the marker');
+      const kept = kind === 'zxid' ? ['used'] : ['marker', 'used'];
+      expect((await zk.getChildren(root)).sort()).toEqual(kept);
+    });
+
+    it('keeps one that an earlier run has emptied since the marker', async () => {
+      await create('/emptied/parent/leaf', '/emptied-marker');
+      const line = `/emptied ${DELETE} -y -d 2 --unused-since /emptied-marker`;
+      expect((await find(line)).out).toContain('deleted 1 znode;');
+      expect((await find(line)).out).toContain('deleted 0 znodes;');
     });
   });
 
@@ -178,7 +154,6 @@ describe.each([true, false])('with keeperExtensions=%s', async (hasCheckStat) =>
       skipped: 7,
       inUse: 0,
       unchecked: 0,
-      useCheckedSince: null,
     };
     expect([code, JSON.parse(out)]).toEqual([0, report]);
     expect((await zk.getChildren('/race')).sort()).toEqual(changed);
@@ -222,6 +197,11 @@ describe.each([true, false])('with keeperExtensions=%s', async (hasCheckStat) =>
     [`/d --older-than 90d ${DELETE}`, '', 'takes --older-than only once'],
     ['/d --older-than 90 --delete', '', 'must be a duration'],
     ['/d', '', 'need --delete'],
+    [`/d ${DELETE} --unused-since /missing`, '', 'the marker /missing does not exist'],
+    [`/d ${DELETE} --unused-since 0xffff00000000`, '', "after the ensemble's last zxid"],
+    [`/d ${DELETE} --unused-since 90d`, '', 'Expected the path of a znode, or a zxid'],
+    [`/d ${DELETE} --unused-since=`, '', 'Expected the path of a znode, or a zxid'],
+    [`/d ${DELETE} --unused-since 1 --unused-since 2`, '', 'takes --unused-since only once'],
   ])('refuses find %s in the chroot "%s"', async (line, chroot, reason) => {
     const { code, err } = await find(`${line} -y`, {}, chroot);
     expect([code === 0, err]).toEqual([false, expect.stringContaining(reason)]);

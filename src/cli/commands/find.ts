@@ -1,6 +1,7 @@
-import { type Command, Option } from 'commander';
+import { type Command, InvalidArgumentError, Option } from 'commander';
 import type { CommandContext } from '../command.ts';
 import { integerParser, maxRequestOption } from '../connection/servers.ts';
+import { parseZxid } from '../data-files/log-position.ts';
 import { durationOption } from '../durations.ts';
 import { InvocationError } from '../exit-code.ts';
 import { find } from '../znodes/find.ts';
@@ -9,16 +10,24 @@ import { sessionsAction, withoutTrailingSlash } from '../znodes/run.ts';
 import { USUAL_EXIT_CODES } from './exit-codes-help.ts';
 
 const CENTURY_MS = 36_500 * 86_400_000;
-const CONDITIONS_WITH_VALUES = ['depth', 'name', 'contains', 'min-bytes', 'older-than'];
+const CONDITIONS_WITH_VALUES = [
+  'depth',
+  'name',
+  'contains',
+  'min-bytes',
+  'older-than',
+  'unused-since',
+];
 const HELP = `
---delete skips a znode whose children are known to have changed within --older-than, such as the
-parent of a lock in use. It takes the time from the scanned znodes that are younger than that, and
-prints from what time it could check. If that covers less than half of --older-than, it skips every
-znode that has had children. A client whose parent is deleted may fail with NoNode.
+--delete skips every znode that has had children, because it may be the parent of a lock in use. To
+delete the unused ones, create a znode as a marker, wait until the applications have used each of
+their locks, and name the marker in --unused-since. A client whose parent is deleted may fail with
+NoNode.
 
 Examples:
   quoll find /app --name '*lock-*' --ephemeral
   quoll find /app/locks --older-than 90d --delete --dry-run
+  quoll find /app/locks --older-than 90d --delete --unused-since /app/locks-marker
 
 ${USUAL_EXIT_CODES}`;
 
@@ -38,6 +47,11 @@ export function registerFind(program: Command, context: CommandContext, depth: O
     .addOption(durationOption('--older-than', 'the mtime is older than this', { max: CENTURY_MS }))
     .option('--childless', 'the znode has no children')
     .addOption(deletion.conflicts('ephemeral'))
+    .option(
+      '--unused-since <marker>',
+      'also delete parents whose children have not changed since this zxid, or since this znode was created',
+      parseMarker,
+    )
     .option('-n, --dry-run', 'print what --delete would delete')
     .option('-y, --yes', 'do not ask for confirmation')
     .addOption(maxRequestOption())
@@ -52,11 +66,18 @@ export function registerFind(program: Command, context: CommandContext, depth: O
         refuseRepeated(given);
         return findAndDelete(run, args);
       }
-      if (args.dryRun || args.yes) throw new InvocationError('--dry-run and --yes need --delete');
+      if (args.dryRun || args.yes || args.unusedSince !== undefined)
+        throw new InvocationError('--dry-run, --yes and --unused-since need --delete');
       const path = withoutTrailingSlash(run.operands[0] ?? '/');
       await find({ ...run, zk: await run.sessions.client(), path }, args);
     },
   );
+}
+
+function parseMarker(text: string): number | string {
+  if (text.startsWith('/')) return text;
+  if (/^(0x[\da-f]+|\d+)$/i.test(text)) return parseZxid(text);
+  throw new InvalidArgumentError('Expected the path of a znode, or a zxid such as 0x100000002.');
 }
 
 /** Only an option's last value counts, so znodes that fail an earlier one would be deleted too. */

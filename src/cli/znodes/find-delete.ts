@@ -1,11 +1,10 @@
-import { commandText } from '../../common/base/command-text.ts';
-import { childPath } from '../../common/base/path.ts';
 import { printable } from '../../common/base/printable.ts';
-import type { Stat } from '../../common/protocol/records.ts';
 import { RAISE_HEAP, SubtreeError } from '../../common/subtree/errors.ts';
 import { checkPath, checkWritable, somePaths } from '../../common/subtree/paths.ts';
 import { type Leaf, type PrunePlan, planPrune, prune } from '../../common/subtree/prune.ts';
 import type { ListOptions } from '../../common/subtree/read.ts';
+import type { TreeClient } from '../../common/subtree/tree.ts';
+import { zxidText } from '../../server/datadir/zookeeper/format.ts';
 import { confirm } from '../connection/operator.ts';
 import { InvocationError } from '../exit-code.ts';
 import { type FindArguments, matchesOf } from './find.ts';
@@ -23,26 +22,24 @@ const WITHOUT_CHECK_STAT =
 export interface FindDeleteArguments extends FindArguments {
   readonly dryRun?: boolean;
   readonly yes?: boolean;
+  /** The marker: a zxid, or the path of a znode. */
+  readonly unusedSince?: number | string;
 }
 
 interface Candidate extends Leaf {
   readonly hasData: boolean;
-  readonly hadChildren: boolean;
 }
 
 interface Found {
   readonly leaves: readonly Candidate[];
-  /** The matches that are left out, because their children have changed since `useCheckedSince`. */
-  readonly inUse: number;
-  /** The matches that are left out, because they have had children and use cannot be checked. */
-  readonly unchecked: number;
-  readonly useCheckedSince: string | null;
+  /** The matches that are left out, because they have had children and may be in use. */
+  readonly parents: number;
 }
 
 export async function findAndDelete(run: Run, args: FindDeleteArguments): Promise<void> {
   const { sessions, terminal, output, json } = run;
   const [path = '/'] = run.operands;
-  const { olderThan, depth = 1 } = args;
+  const { olderThan, unusedSince, depth = 1 } = args;
   if (olderThan === undefined) throw new InvocationError('--delete needs --older-than');
   if (path === '/') throw new InvocationError('--delete needs a path other than /');
   // An unset shell variable leaves an empty text, or a trailing slash.
@@ -53,73 +50,84 @@ export async function findAndDelete(run: Run, args: FindDeleteArguments): Promis
   await tree.sync();
   const znodeRun = { ...run, zk: await sessions.client(), path };
   const before = new Date(Date.now() - olderThan).toISOString();
-  const { leaves, inUse, unchecked, useCheckedSince } = await withSteps((steps) =>
-    scan(znodeRun, { ...args, olderThan, depth, childless: true }, steps),
+  const markerZxid = unusedSince === undefined ? null : await zxidOfMarker(tree, unusedSince);
+  const { leaves, parents } = await withSteps((steps) =>
+    scan(znodeRun, { ...args, depth, childless: true }, markerZxid, steps),
   );
   if (args.dryRun) await printPaths(run, leaves);
   const plan = await withSteps((steps) => planPrune(tree, path, leaves, steps));
   if (leaves.length > 0) terminal.err(summaryOf(plan, leaves, before));
-  else if (args.dryRun && inUse + unchecked === 0) terminal.err(noMatchText(depth, before));
-  terminal.err(
-    useCheckedSince === null
-      ? uncheckedText(path, unchecked)
-      : `Checked for use since ${useCheckedSince}: skipping ${count(inUse, 'znode')} whose children have changed since then. Earlier use cannot be seen.\n`,
-  );
+  else if (args.dryRun && parents === 0) terminal.err(noMatchText(depth, before));
+  if (markerZxid !== null) {
+    const since = `whose children have changed since the marker (zxid ${zxidText(markerZxid)})`;
+    terminal.err(`Skipping ${count(parents, 'znode')} ${since}.\n`);
+  } else if (parents > 0) terminal.err(markerAdvice(run, path, parents));
   if (args.dryRun) return terminal.err(`would delete ${count(leaves.length, 'znode')}\n`);
   if (leaves.length > 0 && !args.yes)
     await confirm(`Delete ${count(leaves.length, 'znode')}?`, terminal, run.stdin);
   const finishing =
     depth > 1
-      ? `${run.typed.text({ yes: false })}, which may skip the parents that this run has emptied`
+      ? `${run.typed.text({ yes: false })}, which skips the parents that this run has emptied`
       : run.typed.text();
   const { deleted, skipped } = await withSteps((steps) => prune(tree, plan, steps), finishing);
-  if (json) return output.json({ path, deleted, skipped, inUse, unchecked, useCheckedSince });
-  const reason = useCheckedSince === null ? 'that may be in use' : 'in use';
-  const used = inUse + unchecked > 0 ? `, and ${inUse + unchecked} ${reason}` : '';
+  const [inUse, unchecked] = markerZxid === null ? [0, parents] : [parents, 0];
+  if (json) return output.json({ path, deleted, skipped, inUse, unchecked });
+  const reason = markerZxid === null ? 'that may be in use' : 'in use';
+  const used = parents > 0 ? `, and ${parents} ${reason}` : '';
   output.line(`deleted ${count(deleted, 'znode')}; skipped ${skipped} that had changed${used}`);
 }
 
+async function zxidOfMarker(tree: TreeClient, marker: number | string): Promise<number> {
+  if (typeof marker === 'string') {
+    checkPath(marker);
+    const stat = await tree.stat(marker);
+    if (stat !== null) return stat.czxid;
+    throw new SubtreeError('noNode', `the marker ${marker} does not exist; nothing was deleted`);
+  }
+  // Every lock would count as unused since a zxid of the future.
+  const lastZxid = tree.lastZxid() ?? marker;
+  if (marker <= lastZxid) return marker;
+  throw new InvocationError(
+    `--unused-since ${zxidText(marker)} is after the ensemble's last zxid, ${zxidText(lastZxid)}`,
+  );
+}
+
 /**
- * A child's creation or deletion does not change its parent's mtime, only its pzxid, and a zxid has
- * no time. A young znode's mzxid and mtime give one zxid a time after the cut-off, so a parent with
- * that pzxid or a higher one has been used since. The lowest such mzxid reaches furthest back.
- * A znode that was written moments ago would reveal only the busiest locks, so the check must cover
- * at least half of the age. Without such a znode, any znode that has had children may be in use.
+ * A child's creation or deletion changes its parent's pzxid, but not its mtime, so the age of a
+ * parent says nothing about its use. A zxid has no time, and other znodes cannot give it one: a
+ * load or an undo pairs an old mtime with a new zxid. Only the user's marker can.
  */
 async function scan(
   run: ZnodeRun,
-  args: FindArguments & { readonly olderThan: number },
+  args: FindDeleteArguments,
+  markerZxid: number | null,
   steps: ListOptions,
 ): Promise<Found> {
   const { signal, onProgress, heapBytesMax = Number.POSITIVE_INFINITY } = steps;
-  const candidates: Candidate[] = [];
-  const halfwayAtMs = Date.now() - args.olderThan / 2;
-  let known = null as Stat | null;
+  const leaves: Candidate[] = [];
+  let parents = 0;
   let done = 0;
   let heapBytes = 0;
-  const onVisit = (young: Stat | null): void => {
-    const isOldEnough = young !== null && young.mtime <= halfwayAtMs;
-    if (isOldEnough && (known === null || young.mzxid < known.mzxid)) known = young;
+  const onVisit = (): void => {
     signal?.throwIfAborted();
     if (done % 1_000 === 0) onProgress?.({ phase: 'read', done, total: null });
     done++;
   };
   for await (const [{ path, depth, stat }, isMatch] of matchesOf(run, args, onVisit)) {
     if (!isMatch || depth === 0 || stat === null || stat.ephemeralOwner !== 0n) continue;
+    if (path === args.unusedSince) continue;
     const { czxid, mzxid, pzxid } = stat;
-    const facts = { hasData: stat.dataLength > 0, hadChildren: stat.cversion !== 0 };
-    candidates.push({ kind: 'prune', path, czxid, mzxid, pzxid, ...facts });
+    if (stat.cversion !== 0 && (markerZxid === null || pzxid > markerZxid)) {
+      parents++;
+      continue;
+    }
+    leaves.push({ kind: 'prune', path, czxid, mzxid, pzxid, hasData: stat.dataLength > 0 });
     heapBytes += LEAF_HEAP_BYTES + 2 * path.length;
     if (heapBytes <= heapBytesMax) continue;
     const advice = `take them in parts, with --name or a longer --older-than, or ${RAISE_HEAP}`;
     throw new SubtreeError('tooLarge', `too many znodes match, and none was deleted; ${advice}`);
   }
-  const leaves = candidates.filter(({ pzxid, hadChildren }) =>
-    known === null ? !hadChildren : pzxid < known.mzxid,
-  );
-  const left = candidates.length - leaves.length;
-  const useCheckedSince = known && new Date(known.mtime).toISOString();
-  return { leaves, inUse: known ? left : 0, unchecked: known ? 0 : left, useCheckedSince };
+  return { leaves, parents };
 }
 
 async function printPaths({ output, json }: Run, leaves: readonly Leaf[]): Promise<void> {
@@ -130,9 +138,11 @@ async function printPaths({ output, json }: Run, leaves: readonly Leaf[]): Promi
   }
 }
 
-function uncheckedText(path: string, unchecked: number): string {
-  const marker = commandText`${childPath(path, 'marker')}`;
-  return `Could not check for use, because no scanned znode has an age between half of --older-than and all of it: skipping ${count(unchecked, 'znode')} that had children at some time. To make the check possible, create a znode such as ${marker}, wait until the applications have used each of their locks, and run this command again with an --older-than that is longer than that wait, but at most twice as long.\n`;
+/** The marker lies beside the path, where neither this command nor the application lists it. */
+function markerAdvice({ typed }: Run, path: string, parents: number): string {
+  const marker = `${path}-marker`;
+  const command = typed.text({ 'unused-since': marker });
+  return `Skipping ${count(parents, 'znode')} that had children at some time, and may be in use. To delete the unused ones, create a znode as a marker, such as ${printable(marker)}. Wait until the applications have used each of their locks, and then run ${command}.\n`;
 }
 
 function noMatchText(depth: number, before: string): string {

@@ -1,6 +1,5 @@
 import { NoAuthError, NoNodeError } from '../../client/errors.ts';
 import { matchesGlob } from '../../common/base/glob.ts';
-import type { Stat } from '../../common/protocol/records.ts';
 import { pipelined } from './pipelined.ts';
 import type { ZnodeRun } from './run.ts';
 import { visitJson } from './subtree.ts';
@@ -29,12 +28,12 @@ export async function find(run: ZnodeRun, args: FindArguments): Promise<void> {
 
 /**
  * Yields each znode whose name and stat match, and whether its data does too. `onVisit` is called
- * for every znode, with its stat if the znode is too young for `olderThan`.
+ * for every znode.
  */
 export function matchesOf(
   run: ZnodeRun,
   args: FindArguments,
-  onVisit: (young: Stat | null) => void = () => {},
+  onVisit: () => void = () => {},
 ): AsyncGenerator<readonly [Visit, boolean], void> {
   const { zk, path, fail } = run;
   const { depth, contains, ephemeral, childless, olderThan, minBytes = 0 } = args;
@@ -45,7 +44,7 @@ export function matchesOf(
   const test = (visit: Visit): Promise<boolean> | null => {
     const { stat } = visit;
     const isYoung = olderThan !== undefined && (stat === null || nowMs - stat.mtime < olderThan);
-    onVisit(isYoung ? stat : null);
+    onVisit();
     if (isYoung || !matchesGlob(glob, visit.name) || bytesOf(visit) < bytesMin) return null;
     if (ephemeral && !stat?.ephemeralOwner) return null;
     if (childless && stat?.numChildren !== 0) return null;

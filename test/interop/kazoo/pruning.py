@@ -5,10 +5,9 @@ import sys
 
 from kazoo.exceptions import NoNodeError
 
-from harness import SERVER, Clients, check, equal, eventually, raises
+from harness import SERVER, Clients, check, equal, raises
 
 NODE, QUOLL = sys.argv[2:4]
-DAY_MS = 86_400_000
 
 
 def used_recipes(zk, root):
@@ -34,19 +33,9 @@ def use_all(uses):
         use()
 
 
-def cut_off(zk, root):
-    """A time at which all of the root's children exist, and before every later write."""
-    clock = zk.create(root + "-clock", ephemeral=True)
-    time_ms = zk.exists(clock).mtime
-    eventually(lambda: zk.set(clock, b"").mtime > time_ms, "the server's clock advances")
-    return time_ms
-
-
-def prune(root, cut_off_ms):
-    """Runs the command with its clock stopped a day after the cut-off."""
-    clock = "data:text/javascript,Date.now = () => %d" % (cut_off_ms + DAY_MS)
-    find = ["find", root, "--older-than", "1d", "--delete", "--yes", "--json", "--server", SERVER]
-    ran = subprocess.run([NODE, "--import", clock, QUOLL, *find], capture_output=True, text=True)
+def prune(root, *options):
+    find = ["find", root, "--older-than", "0", "--delete", "--yes", "--json", "--server", SERVER]
+    ran = subprocess.run([NODE, QUOLL, *find, *options], capture_output=True, text=True)
     assert ran.returncode == 0, ran.stderr
     return json.loads(ran.stdout), ran.stderr
 
@@ -57,27 +46,25 @@ def keeps_used_parents(root):
         uses = used_recipes(zk, root)
         kept = zk.get_children(root)
         zk.create(root + "/leaked")
-        cut_off_ms = cut_off(zk, root)
-        zk.create(root + "/young")
+        zk.delete(zk.create(root + "/leaked/holder"))
+        marker = zk.create(root + "/marker")
         use_all(uses)
-        result, _ = prune(root, cut_off_ms)
+        result, _ = prune(root, "--unused-since", marker)
         use_all(uses)
-        equal(sorted(zk.get_children(root)), sorted(kept + ["young"]))
+        equal(sorted(zk.get_children(root)), sorted(kept + ["marker"]))
         equal((result["deleted"], result["inUse"]), (1, len(kept)))
         zk.delete(root, recursive=True)
 
 
-@check("find --delete keeps parents if it cannot see use, and creating a deleted one ends NoNode")
+@check("find --delete keeps parents without a marker, and creating a deleted one ends NoNode")
 def warns_of_no_node(root):
     with Clients() as zk:
         uses = used_recipes(zk, root)
-        cut_off_ms = cut_off(zk, root)
-        result, warning = prune(root, cut_off_ms)
-        assert "Could not check" in warning, warning
+        result, warning = prune(root)
+        assert "--unused-since" in warning, warning
         equal((result["deleted"], result["unchecked"]), (0, len(zk.get_children(root))))
         use_all(uses)
-        zk.create(root + "/marker")
-        _, warning = prune(root, cut_off_ms)
+        _, warning = prune(root, "--unused-since", zk.create(root + "/marker"))
         assert "NoNode" in warning, warning
         for name, use in uses.items():
             raises(NoNodeError, use)

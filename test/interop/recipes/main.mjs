@@ -158,13 +158,11 @@ check('Mutex and InterProcessMutex while find --delete prunes their directory', 
   const zk = await quoll.connect(server);
   await zk.createRecursive(`${parent}/lock`);
   const stdio = ['pipe', 'pipe', 'ignore'];
-  // A parent that has had children is deleted only if a young znode of at least half the age dates
-  // its last use. On a clock that is a minute ahead, any write of the last 100 ms does that.
-  const clock = 'data:text/javascript,const { now } = Date; Date.now = () => now() + 60000';
-  const args = ['--import', clock, quollBinary, 'shell', '--server', server];
-  const shell = spawn(process.execPath, args, { stdio });
-  const find = `find ${parent} -d 2 --name lock --older-than 60100ms --delete --yes --json`;
-  const prune = () => shell.stdin.write(`set ${parent} now\n${find}\n`);
+  const shell = spawn(process.execPath, [quollBinary, 'shell', '--server', server], { stdio });
+  // With a new marker for each run, the directory counts as unused whenever it is empty.
+  const marker = await zk.create(`${parent}/marker`);
+  const find = `find ${parent} -d 2 --name lock --older-than 0 --unused-since ${marker} --delete --yes --json`;
+  const prune = () => shell.stdin.write(`rm ${marker}\ncreate ${marker}\n${find}\n`);
   let runs = 0;
   const results = createInterface({ input: shell.stdout }).on('line', (line) => {
     if (!line.includes('"deleted"')) return;
