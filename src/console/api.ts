@@ -48,6 +48,8 @@ export class BusyError extends ApiError {
 
 const TIMEOUT_MS = 30_000;
 const RETRY_SECONDS_MAX = 60;
+/** The server sends a heartbeat on a stream at least every 10 s. */
+const SILENCE_MS_MAX = 15_000;
 
 /** Kept in memory only, so that the password is gone when the page closes. */
 let credentials: Record<string, string> = {};
@@ -187,13 +189,20 @@ function verbatim({ message }: Error): never {
 
 /**
  * Calls `onActivity` when the watch is registered and whenever its stream delivers something.
- * Uses fetch because EventSource cannot send an Authorization header.
+ * Rejects if the stream falls silent. Uses fetch because EventSource cannot send an Authorization
+ * header.
  */
 export async function watch(
   path: string,
   onActivity: () => void,
   signal: AbortSignal,
 ): Promise<void> {
-  const reader = (await request('watch', { path }, { signal })).body!.getReader();
-  while (!(await reader.read()).done) onActivity();
+  const silence = new AbortController();
+  const unlessSilent = <T>(step: Promise<T>): Promise<T> => {
+    const timer = setTimeout(() => silence.abort(), SILENCE_MS_MAX);
+    return step.finally(() => clearTimeout(timer));
+  };
+  const init = { signal: AbortSignal.any([signal, silence.signal]) };
+  const reader = (await unlessSilent(request('watch', { path }, init))).body!.getReader();
+  while (!(await unlessSilent(reader.read())).done) onActivity();
 }

@@ -65,9 +65,10 @@ export function fromDraft({ encoding, text, hasBom }: Draft): Uint8Array {
   return encodeText(hasBom ? BOM + lines : lines);
 }
 
-/** Other data in the notation of a draft, to show how the two differ. */
-export function comparable(bytes: Uint8Array, { encoding }: Draft): string {
-  return encoding === 'hex' ? hexLines(bytes) : editable(new TextDecoder().decode(bytes));
+/** Other data in the notation of a draft, to merge the two. Null if a text cannot hold it. */
+export function comparable(bytes: Uint8Array, { encoding }: Draft): string | null {
+  const other = toDraft(bytes, encoding === 'hex');
+  return other.encoding === 'hex' && encoding !== 'hex' ? null : other.text;
 }
 
 function editable(text: string): string {

@@ -2,6 +2,7 @@ import type { VNode } from 'preact';
 import { useState } from 'preact/hooks';
 import type { WhoAmI } from '../server/admin/http/api-types.ts';
 import { get, setCredentials } from './api.ts';
+import { useLoginRequests } from './login-request.ts';
 import { Dialog } from './ui/dialog.tsx';
 import { Icon } from './ui/icon.tsx';
 import { Button } from './ui/parts.tsx';
@@ -16,6 +17,7 @@ const GRANTS_NOTHING = 'These credentials grant nothing. Check the user and the 
 export function Login({ user, onChange }: Props): VNode {
   const [isOpen, setOpen] = useState(false);
   const [wasRefused, setRefused] = useState(false);
+  useLoginRequests(() => setOpen(true));
   const close = (): void => {
     setOpen(false);
     setRefused(false);

@@ -29,6 +29,17 @@ function App(): VNode {
   const route = useRoute();
   const [page, title] = PAGES.find(([name]) => name === route.page) ?? PAGES[0];
   const [user, setUser] = useState<string | null>(null);
+  // The user for whom the page has loaded its data. It lags while a dialog holds a draft.
+  const [viewer, setViewer] = useState(user);
+  useEffect(() => {
+    const update = (): void => {
+      if (document.querySelector('main dialog[open]') === null) setViewer(user);
+    };
+    update();
+    // This event does not bubble.
+    addEventListener('close', update, true);
+    return () => removeEventListener('close', update, true);
+  }, [user, route.page, route.selection]);
   // Runs on every page, so that the charts keep their history.
   const monitor = useMonitor();
   const { health } = monitor;
@@ -60,7 +71,7 @@ function App(): VNode {
         </footer>
       </aside>
       {/* The key discards everything that was loaded with the previous user's permissions. */}
-      <main key={`user:${user ?? ''}`}>
+      <main key={`user:${viewer ?? ''}`}>
         <Notices />
         {page === 'ensemble' && <EnsemblePage {...monitor} />}
         {page === 'tree' && <TreePage path={route.selection ?? '/'} />}

@@ -18,11 +18,13 @@ export interface Refresh {
   revision?: number;
   /** Returns the value of the previous key until that of a new key has loaded. */
   keepsValue?: boolean;
-  /** For loads that scan: a pause of four times its duration follows each load. */
+  /** For loads that scan: a pause of four times its duration follows each successful load. */
   isCostly?: boolean;
 }
 
 const REST_FACTOR = 4;
+/** A load that took long may only have waited for a server that hung. */
+const REST_MS_MAX = 10_000;
 const RETRY_MS = 3000;
 
 /** Runs one load at a time. A reload during a load follows it, so a slow load still completes. */
@@ -92,7 +94,7 @@ export function useResource<T>(
         return sleep(RETRY_MS);
       }
       const restMs = REST_FACTOR * (performance.now() - startedMs);
-      if (isCostly) await sleep(restMs);
+      if (isCostly && error === null) await sleep(Math.min(restMs, REST_MS_MAX));
     };
     reload.current = startLoading(update, signal, everyMs);
     return () => controller.abort();

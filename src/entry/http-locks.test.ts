@@ -81,3 +81,21 @@ it('keeps the locks with waiters when it cuts the list, and says if ACLs hide so
     true,
   ]);
 });
+
+it('finds a lock by a part of its path, also beyond the first 200', async () => {
+  const { run, http } = await startHttp();
+  const zk = await superClient(run);
+  const multi = zk.multi();
+  for (let i = 0; i <= 201; i++)
+    multi
+      .create(`/Job-${i}.`)
+      .create(`/Job-${i}./lock-`, '', { ephemeral: true, sequential: true });
+  await multi.commit();
+  const paths = async (query) =>
+    (await http.get(`locks?${query}`)).json.items.map(({ path }) => path);
+  const listed = await paths('');
+  const missing = (await zk.getChildren('/')).find(
+    (name) => name.startsWith('Job') && !listed.includes(`/${name}`),
+  );
+  expect(await paths(`match=${missing.toUpperCase()}`)).toEqual([`/${missing}`]);
+});

@@ -71,6 +71,34 @@ export function accessTests() {
     await submit('Cancel');
   });
 
+  test('access: a new child is not public if its parent was protected meanwhile', async (t) => {
+    const owner = await asOwner(t);
+    await owner.create('/closing');
+    await select('/closing');
+    await button('New child').click();
+    await dialog().getByLabel('Name').fill('child');
+    await see(/^anyone$/, dialog());
+    await owner.setACL('/closing', acl);
+    await button('Create').click();
+    await see("The parent's ACL has changed", dialog());
+    assert.equal(await owner.exists('/closing/child'), null);
+    await see('owner:', dialog());
+    await submit('Create');
+    await assert.rejects(zk.getData('/closing/child'), { name: 'NoAuthError' });
+  });
+
+  test('previews: Delete keeps a value that is newer than its count', async () => {
+    await zk.createRecursive('/counted/value', 'old');
+    await select('/counted');
+    await button('Delete').click();
+    await page.getByLabel('Delete the whole subtree').check();
+    await zk.setData('/counted/value', 'new');
+    await button('Delete 2 znodes').click();
+    await see('/counted/value has changed since the preview', dialog());
+    assert.equal(String(await stored('/counted/value')), 'new');
+    await submit('Cancel');
+  });
+
   test('access: a grant adds only its entries, and a preview counts what becomes public', async (t) => {
     const owner = await asOwner(t);
     await owner.create('/mixed');

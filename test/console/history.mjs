@@ -50,7 +50,10 @@ export function historyTests() {
     await row('Deleted').waitFor();
     await button('Restore', row('2 bytes')).click();
     await see('Its last ACL is not known', dialog());
-    await see(/^anyone$/, dialog());
+    await dialog().getByRole('option', { name: 'Choose…' }).waitFor({ state: 'attached' });
+    await button('Restore', dialog()).click();
+    await see('Choose who has access', dialog());
+    await dialog().getByLabel('Access').selectOption('parent');
     await submit('Restore');
     assert.deepEqual([...(await stored(path))], [0xff, 0]);
   });
@@ -69,14 +72,18 @@ export function historyTests() {
     await page.unrouteAll({ behavior: 'ignoreErrors' });
   });
 
-  test('says that the history is off', async () => {
-    const json = { code: 'noHistory', error: 'off' };
-    await page.route('**/api/v1/history?*', (route) => route.fulfill({ status: 501, json }));
-    await openZnode('/config/banner');
-    await page.locator('.outline a[aria-current="true"][title="/config/banner"]').waitFor();
-    await button('Show changes').click();
-    await see('keeps no recent changes', changes());
-    await button('Hide changes').click();
-    await page.unrouteAll();
-  });
+  for (const [status, code, text] of [
+    [501, 'noHistory', 'keeps no recent changes'],
+    [403, 'noAuth', 'Recent changes need the super user'],
+  ])
+    test(`explains the answer ${code} in place of the recent changes`, async () => {
+      const json = { code, error: '' };
+      await page.route('**/api/v1/history?*', (route) => route.fulfill({ status, json }));
+      await openZnode('/config/banner');
+      await page.locator('.outline a[aria-current="true"][title="/config/banner"]').waitFor();
+      await button('Show changes').click();
+      await see(text, changes());
+      await button('Hide changes').click();
+      await page.unrouteAll();
+    });
 }

@@ -37,6 +37,7 @@ import {
 } from './fixture.mjs';
 import { historyTests } from './history.mjs';
 import { httpsTests } from './https.mjs';
+import { mishapTests } from './mishaps.mjs';
 import { tabTests } from './tabs.mjs';
 import { tenantTests } from './tenants.mjs';
 
@@ -184,6 +185,9 @@ test('shows who holds a lock, who waits, and their session', async () => {
   await link('Locks').click();
   await page.getByRole('row', { name: /holding worker-1/ }).waitFor();
   await screenshot('locks');
+  await enter('Filter by path', 'no-such-lock');
+  await see(/No locks (found|that)/);
+  await enter('Filter by path', 'REPORT');
   await page
     .getByRole('row', { name: /waiting #1 worker-2/ })
     .getByRole('link')
@@ -213,6 +217,7 @@ editingTests();
 historyTests();
 dialogTests();
 accessTests();
+mishapTests();
 httpsTests();
 tabTests();
 browserClientTests();

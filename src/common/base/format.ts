@@ -17,6 +17,7 @@ export function longText(high: number, low: number): string {
 
 /** A size for people, such as `1.5 MiB` or `256 MiB`. */
 export function bytesText(bytes: number): string {
+  if (bytes === 1) return '1 byte';
   let value = bytes;
   let power = 0;
   for (; Math.round(value) >= 1024 && power < BYTE_UNITS.length - 1; power++) value /= 1024;

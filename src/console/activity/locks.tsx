@@ -1,8 +1,10 @@
 import type { VNode } from 'preact';
+import { useState } from 'preact/hooks';
 import type { ApiLock, Contender, Locks } from '../../server/admin/http/api-types.ts';
 import { formatCount, formatTime, printable } from '../format.ts';
 import { useApi } from '../resource.ts';
 import { linkTo } from '../route.ts';
+import { SearchBox, searchTerm } from '../tree/search.tsx';
 import { HiddenNote } from '../ui/hidden-note.tsx';
 import { Badge, Button, Card, Loaded, Note, PageHeader, SessionLink, Table } from '../ui/parts.tsx';
 import { clientText } from './client-text.ts';
@@ -41,14 +43,19 @@ function LockCard({ path, holders, holderCount, waiters, waiterCount }: ApiLock)
 }
 
 export function LocksPage(): VNode {
-  const locks = useApi<Locks>('locks', { identify: true }, { everyMs: 10_000 });
+  const [match, setMatch] = useState('');
+  const query = { identify: true, match: searchTerm(match) };
+  const locks = useApi<Locks>('locks', query, { everyMs: 10_000 });
   return (
     <>
       <PageHeader
         title="Locks"
         summary="Locks and leader elections, inferred from ephemeral sequential znodes."
       >
-        <Button onClick={locks.reload}>Refresh</Button>
+        <div class="actions">
+          <SearchBox label="Filter by path" onSearch={setMatch} />
+          <Button onClick={locks.reload}>Refresh</Button>
+        </div>
       </PageHeader>
       <Loaded from={locks}>
         {({ items, truncated, filtered }) => (
@@ -56,7 +63,7 @@ export function LocksPage(): VNode {
             {truncated && (
               <p class="alert warning">
                 This list is incomplete. It has at most 200 locks, those with the most waiters, and
-                none with more than 5,000 children.
+                none with more than 5,000 children. Filter by path to find the others.
               </p>
             )}
             {filtered && <HiddenNote what="the locks that you may not read" />}

@@ -176,6 +176,7 @@ export function SessionsPage({ id }: { id: string | null }): VNode {
       <td>{session.client ? identityText(session.client) : '–'}</td>
       <td>{formatCount(session.ephemeralCount)}</td>
       <td>{session.location ? formatCount(session.location.watches) : '–'}</td>
+      <td>{session.location ? formatCount(session.location.requests) : '–'}</td>
     </tr>
   );
   return (
@@ -195,7 +196,15 @@ export function SessionsPage({ id }: { id: string | null }): VNode {
                 <Note>No sessions.</Note>
               ) : (
                 <Table
-                  columns={['Session', 'Server', 'Client', 'Identity', 'Ephemerals', 'Watches']}
+                  columns={[
+                    'Session',
+                    'Server',
+                    'Client',
+                    'Identity',
+                    'Ephemerals',
+                    'Watches',
+                    'Requests',
+                  ]}
                 >
                   {items.map(row)}
                 </Table>

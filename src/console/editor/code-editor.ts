@@ -87,7 +87,7 @@ export class CodeEditor {
   }
 
   /** Marks how the text differs from `original`, with a button to revert each difference. */
-  compareWith(original: string): void {
+  compareWith(original: string | null): void {
     const mergeControls = (
       type: 'accept' | 'reject',
       action: (event: MouseEvent) => void,
@@ -97,12 +97,17 @@ export class CodeEditor {
         type: 'button',
         name: type,
         textContent,
-        onclick: action,
+        onclick: (event: MouseEvent) => {
+          action(event);
+          // The action removes the button, which had the focus.
+          this.focus();
+        },
       });
     };
     // A field that survives a reconfiguration would keep the previous original.
     this.configure(this.comparison, []);
-    this.configure(this.comparison, unifiedMergeView({ original, mergeControls }));
+    if (original !== null)
+      this.configure(this.comparison, unifiedMergeView({ original, mergeControls }));
   }
 
   accepts(text: string): boolean {

@@ -11,7 +11,7 @@ interface Options {
   isHex?: boolean;
   autofocus?: boolean;
   /** The text to show differences from. */
-  original?: string | undefined;
+  original?: string | null;
 }
 
 export interface Editor {
@@ -23,7 +23,7 @@ export interface Editor {
 
 const NOT_LOADED = 'The editor could not be loaded. Reload the page.';
 
-export function useEditor({ path, initial, isHex, autofocus, original }: Options): Editor {
+export function useEditor({ path, initial, isHex, autofocus, original = null }: Options): Editor {
   const host = useRef<HTMLDivElement>(null);
   const [editor, setEditor] = useState<CodeEditor | null>(null);
   const [failure, setFailure] = useState<Error | null>(null);
@@ -47,9 +47,7 @@ export function useEditor({ path, initial, isHex, autofocus, original }: Options
     return () => editor?.destroy();
   }, [editor]);
   useEffect(() => editor?.setLanguage(language), [editor, language]);
-  useEffect(() => {
-    if (original !== undefined) editor?.compareWith(original);
-  }, [editor, original]);
+  useEffect(() => editor?.compareWith(original), [editor, original]);
   const field = (
     <div class="editor">
       <div class="actions">

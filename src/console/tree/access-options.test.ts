@@ -9,14 +9,19 @@ const ACLS = {
 };
 
 it.each([
-  ['open', 'unknown', 'parent'],
-  ['private', 'unknown', 'parent'],
-  ['hidden', 'unknown', null],
-  ['unknown', 'unknown', null],
-  ['open', 'private', 'last'],
-  ['unknown', 'private', 'last'],
-  ['private', 'hidden', 'parent'],
-  ['open', 'hidden', null],
-])('with the parent ACL %s and the last ACL %s, prefers %s', (parent, last, expected) => {
-  expect(accessOptions(ACLS[parent], ACLS[last]).preferred).toBe(expected);
+  ['open', 'parent'],
+  ['private', 'parent'],
+  ['hidden', null],
+  ['unknown', null],
+])('a new child of a parent whose ACL is %s prefers %s', (parent, expected) => {
+  expect(accessOptions(ACLS[parent], null, 'parent').preferred).toBe(expected);
+});
+
+it.each([
+  ['private', 'last'],
+  ['hidden', null],
+  ['unknown', null],
+])('a restored znode whose last ACL is %s prefers %s, below any parent', (last, expected) => {
+  for (const parent of Object.values(ACLS))
+    expect(accessOptions(parent, ACLS[last], 'last').preferred).toBe(expected);
 });

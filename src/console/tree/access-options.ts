@@ -19,20 +19,20 @@ function isWhole(acl: AclItem[] | null): acl is AclItem[] {
 }
 
 /**
- * The ACLs that a new znode can get. An ACL is null if it is not known. No option is preferred if
- * none is known to keep the znode as protected as it was, or as its parent is.
+ * The ACLs that a new znode can get. An ACL is null if it is not known. Only the one that the znode
+ * `inherits` is ever preferred, because any other may grant more than that.
  */
 export function accessOptions(
   parent: AclItem[] | null,
   last: AclItem[] | null,
+  inherits: 'last' | 'parent',
 ): { options: AccessOption[]; preferred: AccessOption['name'] | null } {
   const options: AccessOption[] = [];
   if (isWhole(last)) options.push({ name: 'last', acl: last });
   if (isWhole(parent)) options.push({ name: 'parent', acl: parent });
-  const inherited = options.find(({ acl }) => last === null || acl === last || !isPublic(acl));
   options.push(
     { name: 'auth', acl: [{ scheme: 'auth', id: '', perms: 'cdrwa' }] },
     { name: 'world', acl: [{ scheme: 'world', id: 'anyone', perms: 'cdrwa' }] },
   );
-  return { options, preferred: inherited?.name ?? null };
+  return { options, preferred: options.some(({ name }) => name === inherits) ? inherits : null };
 }

@@ -89,7 +89,8 @@ function EntryFields({ item, onReplace }: EntryProps): VNode {
   const setScheme = (scheme: string): void =>
     onReplace({
       scheme,
-      id: item.id,
+      // The one identity of the scheme world means nothing in any other.
+      id: scheme === 'world' ? 'anyone' : item.scheme === 'world' ? '' : item.id,
       perms: item.perms,
       ...(scheme === 'digest' && { password: '' }),
     });
@@ -188,6 +189,12 @@ export function EditAcl({ node, onClose }: EditProps<ApiNodeAcl>): VNode {
     >
       <AclFields acl={acl} onChange={setAcl} />
       <NoAdminWarning acl={acl} />
+      {node.stat.numChildren > 0 && (
+        <p class={isPublic(node.acl) && !isPublic(acl) ? 'alert warning' : 'muted'}>
+          The children keep their own ACLs, so whoever can read them now still can. To change them
+          too, use Edit for subtree.
+        </p>
+      )}
       {isPublic(acl) && !isPublic(node.acl) && (
         <p class="alert warning">This makes 1 znode readable by everyone.</p>
       )}

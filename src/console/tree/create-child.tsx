@@ -12,10 +12,10 @@ import type { EditProps, Target } from './dialogs.tsx';
 export function CreateChild({ node, onClose }: EditProps<Target>): VNode {
   const [name, setName] = useState('');
   const editor = useEditor({ path: name, initial: '' });
-  const access = useAccess(node.path, null);
+  const access = useAccess(node.path);
   const create = async (): Promise<void> => {
     const path = childPath(node.path, name);
-    const body = { text: editor.read(), acl: access.read(), parentCzxid: node.czxid };
+    const body = { text: editor.read(), acl: await access.read(), parentCzxid: node.czxid };
     await write('POST', 'node', { path }, body);
     location.hash = linkTo('tree', path);
   };

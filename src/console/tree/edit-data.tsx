@@ -18,10 +18,7 @@ export function EditData({ node, asHex, isGzip, onClose }: EditProps<Content> & 
     isGzip ? (expanded ?? stored) : stored;
   const draft = useMemo(() => toDraft(bytesOf(node), asHex), []);
   const [theirs, setTheirs] = useState<Content | null>(null);
-  const original = useMemo(
-    () => (theirs ? comparable(bytesOf(theirs), draft) : undefined),
-    [theirs],
-  );
+  const original = useMemo(() => theirs && comparable(bytesOf(theirs), draft), [theirs]);
   const isHex = draft.encoding === 'hex';
   const editor = useEditor({ path, initial: draft.text, isHex, original, autofocus: true });
   const { version, czxid } = (theirs ?? node).stat;
@@ -50,10 +47,11 @@ export function EditData({ node, asHex, isGzip, onClose }: EditProps<Content> & 
   };
   const save = async (): Promise<typeof KEEP_OPEN | string[]> => {
     const text = editor.read();
+    // Encoding again could change line endings or compressed bytes, and null would become empty.
+    if (theirs !== null && text === original) return put(theirs.data, version);
+    if (text === draft.text) return put(node.data, version);
     const bytes = fromDraft({ ...draft, text });
-    // Compressing again would change the bytes, and null data would become empty.
-    const data = text === draft.text ? node.data : toBase64(isGzip ? await gzip(bytes) : bytes);
-    return put(data, version);
+    return put(toBase64(isGzip ? await gzip(bytes) : bytes), version);
   };
   return (
     <Dialog
@@ -71,8 +69,10 @@ export function EditData({ node, asHex, isGzip, onClose }: EditProps<Content> & 
           {isReplaced
             ? 'deleted this znode and created it again'
             : `changed this znode to version ${version}`}
-          , so your draft was not saved. Red lines are only in their version, and green lines only
-          in yours.
+          , so your draft was not saved.{' '}
+          {original === null
+            ? 'Their value can be edited only as hex, so it cannot be merged with your text. Copy your draft and cancel to see it, or overwrite it.'
+            : 'Red lines are only in their version, and green lines only in yours.'}
         </p>
       )}
       {editor.field}

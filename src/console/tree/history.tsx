@@ -120,7 +120,11 @@ function ChangeTable({ items, ...props }: Props & { items: PastChange[] }): VNod
       </Fragment>
     );
   });
-  return <Table columns={COLUMNS}>{rows}</Table>;
+  return (
+    <div class="changes">
+      <Table columns={COLUMNS}>{rows}</Table>
+    </div>
+  );
 }
 
 function Changes(props: Props): VNode {

@@ -1,5 +1,5 @@
 import type { VNode } from 'preact';
-import { useState } from 'preact/hooks';
+import { useEffect, useRef, useState } from 'preact/hooks';
 import { linkTo } from '../route.ts';
 import { Badge, PageHeader } from '../ui/parts.tsx';
 import { Detail } from './detail.tsx';
@@ -14,6 +14,15 @@ export function TreePage({ path }: { path: string }): VNode {
   const [searches, setSearches] = useState(0);
   const onChange = (): void => setRevision((previous) => previous + 1);
   const isLive = useWatch(path, onChange);
+  // Create, Delete and Move select another znode, which removes the button that had the focus.
+  const shownPath = useRef(path);
+  useEffect(() => {
+    if (shownPath.current !== path && document.activeElement === document.body)
+      document
+        .querySelector<HTMLElement>('.breadcrumbs a:last-child')
+        ?.focus({ preventScroll: true });
+    shownPath.current = path;
+  }, [path]);
   const onEdit = (): void => {
     onChange();
     setSearches((count) => count + 1);

@@ -66,7 +66,7 @@ export function RestoreZnode({ lastAcl, ...props }: Props & { lastAcl: AclItem[]
   const { path, change } = props;
   const access = useAccess(parentPath(path), lastAcl);
   const restore = async (): Promise<string[]> =>
-    write('POST', 'node', { path }, { data: change.data, acl: access.read() }).catch(
+    write('POST', 'node', { path }, { data: change.data, acl: await access.read() }).catch(
       (error: Error) => {
         throw hasCode(error, 'noNode') ? new Error(NO_PARENT) : error;
       },

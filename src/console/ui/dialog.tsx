@@ -1,6 +1,8 @@
 import type { VNode } from 'preact';
-import { useLayoutEffect, useRef, useState } from 'preact/hooks';
+import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks';
+import { hasCode } from '../api.ts';
 import { useEditLock, useSaveKey, useUnloadQuestion } from '../drafts.ts';
+import { requestLogin } from '../login-request.ts';
 import { Button, breakable, Failure, type Parent, Warnings } from './parts.tsx';
 
 /** What `onSubmit` resolves to if the dialog has something more to show. */
@@ -33,6 +35,25 @@ function ignoreDoubleClick(event: MouseEvent): void {
 
 function ignoreHeldEnter(event: KeyboardEvent): void {
   if (event.repeat && event.key === 'Enter') event.preventDefault();
+}
+
+/** Takes the focus from the page, which gets it when a running operation disables a field. */
+function SubmitButton({ isBusy, children }: Parent & { isBusy: boolean }): VNode {
+  const button = useRef<HTMLButtonElement>(null);
+  useEffect(() => {
+    if (!isBusy && document.activeElement === document.body) button.current?.focus();
+  }, [isBusy]);
+  return (
+    <button
+      ref={button}
+      type="submit"
+      class="primary"
+      aria-disabled={isBusy}
+      onClick={ignoreDoubleClick}
+    >
+      {children}
+    </button>
+  );
 }
 
 /** A modal form. The browser traps focus in it, and restores focus when it closes. */
@@ -90,12 +111,11 @@ export function Dialog(props: Props): VNode {
         <Warnings of={warnings} />
         <Failure error={error} />
         <footer class="actions">
+          {hasCode(error, 'noAuth') && <Button onClick={requestLogin}>Log in</Button>}
           {cancel !== null && !isDone && (
             <Button onClick={onStop ?? close}>{onStop ? 'Stop' : cancel}</Button>
           )}
-          <button type="submit" class="primary" aria-disabled={isBusy} onClick={ignoreDoubleClick}>
-            {isDone ? 'Close' : action}
-          </button>
+          <SubmitButton isBusy={isBusy}>{isDone ? 'Close' : action}</SubmitButton>
         </footer>
       </form>
     </dialog>

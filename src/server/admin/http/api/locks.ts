@@ -24,6 +24,7 @@ const SHOWN_MAX = 100;
 const EPHEMERALS_MAX = 100_000;
 const TEXT_BYTES_MAX = 1_024;
 const LABEL_CHARS = 100;
+const MATCH_CHARS_MAX = 256;
 
 interface Entry extends QueueEntry {
   readonly row: Row;
@@ -51,16 +52,27 @@ export const LOCKS_ROUTE: Route = route(
     method: 'GET',
     path: '/locks',
     summary: 'List the holders and waiters of locks and elections',
-    query: z.object({ identify: identifySchema }),
+    query: z.object({
+      identify: identifySchema,
+      match: z
+        .string()
+        .max(MATCH_CHARS_MAX)
+        .default('')
+        .describe('Only locks whose path contains this text, in any case.'),
+    }),
     response: z.object({
       items: z.array(lock),
       truncated: z.boolean(),
       filtered: z.boolean().describe('ACLs or the tenant policy may hide further locks.'),
     }),
   },
-  async (call, { identify }): Promise<Locks> => {
+  async (call, { identify, match }): Promise<Locks> => {
     const clients = identify ? (await clientsOf(call, '')).byId : null;
-    const locks = await findLocks(new AuthorizedTreeView(call), onlyTenantOf(call) !== null);
+    const locks = await findLocks(
+      new AuthorizedTreeView(call),
+      onlyTenantOf(call) !== null,
+      match.toLowerCase(),
+    );
     if (clients !== null)
       for (const one of locks.items.flatMap(({ holders, waiters }) => [...holders, ...waiters]))
         one.client = clients.get(one.session) ?? null;
@@ -69,7 +81,11 @@ export const LOCKS_ROUTE: Route = route(
 );
 
 /** A tenant's list always counts as filtered, so that it learns nothing of other tenants' locks. */
-async function findLocks(view: AuthorizedTreeView, isOfTenant: boolean): Promise<Locks> {
+async function findLocks(
+  view: AuthorizedTreeView,
+  isOfTenant: boolean,
+  match: string,
+): Promise<Locks> {
   const { tree } = view;
   const { parents, isComplete, hasHidden } = await findParents(view);
   let truncated = !isComplete;
@@ -78,6 +94,7 @@ async function findLocks(view: AuthorizedTreeView, isOfTenant: boolean): Promise
   const divisionOf = (parent: Row): Division<Entry> | null => {
     if (tree.parent(parent) < 0) return null;
     if (!view.mayList(parent) || !view.mayRead(parent)) filtered = true;
+    else if (match !== '' && !view.path(parent).toLowerCase().includes(match)) return null;
     else if (tree.childCount(parent) > CONTENDERS_MAX) truncated = true;
     else return divisionAt(view, parent);
     return null;

@@ -6,7 +6,8 @@ import { zxidHex } from '../../four-letter/format.ts';
 import type { ChildEntry, NodeStat } from '../api-types.ts';
 import type { AuthorizedTreeView } from '../tree-view.ts';
 
-export const NOT_A_PATH = 'must be a znode path such as /app/config';
+export const NOT_A_PATH =
+  'must be a znode path such as /app/config; a name cannot be empty, "." or "..", or contain control characters, private-use characters, or those above U+FFEF, such as emoji';
 
 // The rules of `isPath`, for the OpenAPI document. Many validators have no lookahead.
 const NOT_A_DOT = String.raw` -\x2d0-~\xa0-\ud7ff\uf900-\uffef`;
