@@ -15,7 +15,8 @@ import { candidacy } from './candidacy.ts';
 export interface LeaderSelectorOptions extends LockOptions {
   /**
    * Called when the task throws or ignores its signal, or the selector cannot rejoin the election.
-   * Without it, an error of the task's own code is uncaught, and other failures cause a warning.
+   * Without it, an error of the task's own code is uncaught unless the signal has fired, and other
+   * failures cause a warning.
    */
   readonly onError?: OnNodeError | undefined;
 }

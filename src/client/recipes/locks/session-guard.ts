@@ -36,8 +36,8 @@ export class SessionGuard {
   private readonly controller = new AbortController();
   private readonly endings: (() => void)[];
   private lostBy: string | null = null;
-  /** Only `close` has fired the signal, so the znode is still held, and can still be lost. */
-  private isClosing = false;
+  /** Set by a loss or by `stop`. After the signal of a closing client, a loss can still follow. */
+  private isOver = false;
   private stopTimer: () => void = () => {};
   private resolveEnded: () => void = () => {};
 
@@ -61,8 +61,7 @@ export class SessionGuard {
    * does. False once the guard has stopped.
    */
   get isSafe(): boolean {
-    const danger = this.endings.length > 0 ? this.danger() : null;
-    if (danger !== null) this.fire(danger);
+    this.check();
     return this.endings.length > 0;
   }
 
@@ -71,25 +70,32 @@ export class SessionGuard {
    * `close` is no loss until the session ends.
    */
   get loss(): string | null {
-    if (this.isSafe) return null;
-    const danger = this.isClosing ? this.danger() : null;
-    return this.lostBy ?? (danger === CLOSING ? null : danger);
+    this.check();
+    return this.lostBy;
   }
 
   /** Records a loss and fires the signal, unless the guard has stopped or has recorded one. */
   fire(why: string): void {
-    if (this.endings.length === 0 && !this.isClosing) return;
+    if (this.isOver) return;
     this.end();
-    this.isClosing = why === CLOSING;
-    if (!this.isClosing) this.lostBy = why;
+    if (why !== CLOSING) {
+      this.isOver = true;
+      this.lostBy = why;
+    }
     this.controller.abort(new LockLostError(this.path, why));
   }
 
   /** Stops the guard without firing the signal. */
   stop(): void {
-    if (this.isClosing) this.lostBy = this.loss;
-    this.isClosing = false;
+    // Nothing watches the session once `close` has fired the signal.
+    if (this.signal.aborted) this.check();
+    this.isOver = true;
     this.end();
+  }
+
+  private check(): void {
+    const danger = this.danger();
+    if (danger !== null) this.fire(danger);
   }
 
   private end(): void {
@@ -100,9 +106,7 @@ export class SessionGuard {
 
   private watch(): void {
     this.stopTimer();
-    const danger = this.danger();
-    if (danger !== null) this.fire(danger);
-    else if (this.endings.length > 0) {
+    if (this.isSafe) {
       const delayMs = Math.min(Math.ceil(this.leftMs), CHECK_INTERVAL_MS);
       this.stopTimer = this.zk.clock.after(delayMs, () => this.watch());
     }

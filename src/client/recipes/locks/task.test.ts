@@ -236,7 +236,7 @@ describe.each(Object.entries(LOCKS))('%s.run', (_, lockOf) => {
       await pass(CLOSE_TIMEOUT_MS + REACTION_MS);
       await finish(grant);
     });
-    await expect(run).rejects.toThrow(q.LockLostError);
+    await expect(run).rejects.toThrow(/no longer held: (its session has ended|the client has closed)/);
   });
 
   it('rejects if its znode is deleted while the client closes', async () => {
@@ -362,6 +362,13 @@ it('close does not wait for a grant without a task', async () => {
   const closed = zk.close();
   expect([signal.aborted, zk.sessionSafeMs]).toEqual([true, 0]);
   await closed;
+});
+
+it('a release does not fire the signal, even if the session is in doubt', async () => {
+  const grant = await new q.Mutex(zk, '/work').acquire();
+  vi.spyOn(zk, 'sessionSafeMs', 'get').mockReturnValue(0);
+  await grant.release();
+  expect([grant.isHeld, grant.signal.aborted]).toEqual([false, false]);
 });
 
 it('close waits no longer than its limit during an outage', async () => {

@@ -20,8 +20,8 @@ import { type PartitionMember, PlanFollower } from './plan-follower.ts';
 export interface PartitionAssignmentOptions extends AclOptions {
   /**
    * Called when a task throws or ignores its signal, or a member cannot read the plan or lock a
-   * partition. Without it, an error of the task's own code is uncaught, and other failures cause a
-   * warning.
+   * partition. Without it, an error of the task's own code is uncaught unless the signal has fired,
+   * and other failures cause a warning.
    */
   readonly onError?: OnNodeError | undefined;
 }
