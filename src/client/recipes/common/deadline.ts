@@ -52,7 +52,8 @@ export function waitWithinLimits<T>(
   task: (signal: AbortSignal) => Promise<T>,
 ): Promise<T> {
   const late = (): Error => tooLate(zk, operation, path, why);
-  const closed = (): Error => errorOf({ code: ERR_CLOSING, operation, path });
+  const closed = (): Error =>
+    errorOf({ code: ERR_CLOSING, operation, path, note: 'the client has been closed' });
   const untilClose = async (signal: AbortSignal, abort: (reason: Error) => void): Promise<T> => {
     if (zk.isClosing) throw closed();
     const stopListening = zk.onClosing(() => abort(closed()));

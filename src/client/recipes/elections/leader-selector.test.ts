@@ -112,11 +112,8 @@ describe('a leader selector', () => {
     expect(await zk.getChildren('/other')).toEqual([]);
   });
 
-  it("rethrows the task's errors, except aborts caused by its signal", async () => {
-    const uncaught: unknown[] = [];
-    const others = process.listeners('uncaughtException');
-    process.removeAllListeners('uncaughtException');
-    process.on('uncaughtException', (error) => uncaught.push(error));
+  it("reports an error of the task that it has stopped, except an abort", async () => {
+    const onError = vi.fn();
     const failure = new Error('of the task');
     const calls: ((signal: AbortSignal) => Promise<unknown>)[] = [
       (signal) => unlessAborted(new Promise(() => {}), signal),
@@ -131,16 +128,15 @@ describe('a leader selector', () => {
       const begun = new Promise<void>((resolve) => {
         begin = resolve;
       });
-      const selector = new LeaderSelector(zk, '/calls', async ({ signal }) => {
+      const task = async ({ signal }: Holding) => {
         begin();
         await call(signal);
-      });
+      };
+      const selector = new LeaderSelector(zk, '/calls', task, { onError });
       await selector.start();
       await begun;
       await selector.close();
     }
-    process.removeAllListeners('uncaughtException');
-    for (const other of others) process.on('uncaughtException', other);
-    expect(uncaught).toEqual([failure]);
+    expect(onError.mock.calls).toEqual([[failure, '/calls']]);
   });
 });

@@ -184,7 +184,8 @@ export class HeldNode implements Grant {
   }
 
   readonly #noticed = ({ type }: { readonly type: string }): void => {
-    if (type === 'deleted') this.#guard.fire('its znode was deleted');
+    // The end of the session deletes the znode too, and is the better reason.
+    if (type === 'deleted') this.#guard.fire(this.loss ?? 'its znode was deleted');
     else void this.watch();
   };
 }

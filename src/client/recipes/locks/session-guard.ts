@@ -94,6 +94,7 @@ export class SessionGuard {
   }
 
   private check(): void {
+    if (this.isOver) return;
     const danger = this.danger();
     if (danger !== null) this.fire(danger);
   }

@@ -236,7 +236,7 @@ describe.each(Object.entries(LOCKS))('%s.run', (_, lockOf) => {
       await pass(CLOSE_TIMEOUT_MS + REACTION_MS);
       await finish(grant);
     });
-    await expect(run).rejects.toThrow(/no longer held: (its session has ended|the client has closed)/);
+    await expect(run).rejects.toThrow('no longer held: the client has closed');
   });
 
   it('rejects if its znode is deleted while the client closes', async () => {
