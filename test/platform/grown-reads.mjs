@@ -1,6 +1,6 @@
 // A follower that lags takes reads of small values, each followed by a write. The values have grown
 // when the reads run, and the write keeps them from pausing. With a 256 MB heap, the follower must
-// disconnect clients or reject their reads, log why, and keep serving.
+// keep serving, and log why if it disconnects clients or rejects their reads.
 // Usage: node test/platform/grown-reads.mjs [CASE...]
 import assert from 'node:assert/strict';
 import { Ensemble } from '../lib/ensemble.mjs';
@@ -36,8 +36,10 @@ const growValue = (zk) => zk.set('/v0', LARGE);
 const growList = (zk) => Promise.all(times(10, (i) => zk.create(`/v0/${i}${LARGE}`)));
 
 const cases = {
+  // Its replies share the tree's values, so they add no memory.
   'one-client': {
     clients: 1,
+    logs: null,
     reads: PATHS.map((path) => read(OpCode.getData, path)),
     grow: (zk) => Promise.all(PATHS.map((path) => zk.set(path, LARGE))),
   },
@@ -115,7 +117,8 @@ async function check(t, name) {
     t.diagnostic(`peak RSS ${peakMib} MiB`);
     assert.ok(peakMib < CONTAINER_MIB, `peak RSS is ${peakMib} MiB`);
     const { logs = DISCONNECTED } = cases[name];
-    await eventually('it logs the reason', () => follower.log.includes(logs));
+    if (logs === null) assert.doesNotMatch(follower.log, /output buffer limit/);
+    else await eventually('it logs the reason', () => follower.log.includes(logs));
   } finally {
     await ensemble.stopAll();
     ensemble.removeFiles();

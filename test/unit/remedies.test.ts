@@ -168,10 +168,14 @@ it('the replies to reads that a write follows are limited for all clients togeth
   const { server } = start(512);
   const peers = times(8, () => server.client());
   const value = 'x'.repeat(30_000);
+  server.log.automatic = false;
   for (const [i, peer] of peers.entries()) {
     peer.reading = false;
     server.exchange(peer, create(`/${i}`, value), reads(500, `/${i}`), set('/', ''));
   }
+  server.log.automatic = true;
+  server.log.finish();
+  server.clock.settle();
   // Twice the limit of 32 MiB, and the reply that exceeds it.
   expect(peers.filter(({ closed }) => !closed)).toHaveLength(5);
   expectRemedy(server, /a write follows.*send the write after the replies/);

@@ -32,20 +32,15 @@ export const CHUNKS_MAX = 4_194_304;
 export const OUTPUT_HIGH_WATER_BYTES = 1_048_576;
 
 /**
- * The most bytes passed to the kernel at once. Each part shows that a slow client is still reading,
- * and the next can be held back, so a partitioned replica soon stops sending.
+ * The most bytes passed to the kernel at once. The next part can be held back, so a partitioned
+ * replica soon stops sending.
  */
 export const OUTPUT_PART_BYTES = 262_144;
 
 /** The output that each connection may have, however scarce the memory for replies is. */
 export const OUTPUT_ALLOWANCE_BYTES = 32_768;
-/**
- * A client that takes no output for this long is disconnected, if others need its memory. Linux
- * asks for more output only when a third of the send buffer is free, which can be 1.4 MB.
- */
+/** A client that takes no byte for this long is disconnected, if others need its memory. */
 export const OUTPUT_STALL_MS = 6_000;
-/** The same once other clients have stalled, or if some client has to be disconnected. */
-export const OUTPUT_SHORT_STALL_MS = 2_000;
 
 /** The lowest `quoll.maxUnreadBytes`. It holds the largest value, and the events that follow it. */
 export const CLIENT_OUTPUT_BYTES_MIN = 134_217_728;

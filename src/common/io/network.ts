@@ -38,6 +38,11 @@ export interface Stream {
   write(bytes: Uint8Array): boolean;
   /** As `write`, for several buffers in one system call. */
   writev?(parts: readonly Uint8Array[]): boolean;
+  /**
+   * The written bytes that the peer has yet to take, as far as they are known. Until `onDrain`, a
+   * change of the number means that the peer reads.
+   */
+  queuedBytes?(): number;
   /** Stops `onData` until `resume`; what the sender sends meanwhile waits in the kernel. */
   pause(): void;
   resume(): void;

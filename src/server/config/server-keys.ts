@@ -177,9 +177,9 @@ export interface ServerKeys {
    */
   readonly 'multiRead.maxResponseBytes'?: number;
   /**
-   * Memory for the unread replies and watch events of all clients. Above it, large reads wait, and
-   * clients that have stopped reading are disconnected to make room for them. It also limits the
-   * size of one multiRead reply. Default: a sixteenth of the memory.
+   * Memory for the unread replies and watch events of all clients. Above it, reads that need more
+   * of it wait, and clients that have stopped reading are disconnected to make room for them. It
+   * also limits the size of one multiRead reply. Default: a sixteenth of the memory.
    */
   readonly 'quoll.maxUnreadBytes'?: number | string;
   /**

@@ -32,7 +32,7 @@ import { noteLargeOutcome } from './monitoring/large-message-hooks.ts';
 import { LARGE_REPLY_BYTES_MIN } from './monitoring/large-messages.ts';
 import type { TrafficStats } from './monitoring/stats.ts';
 import { OutputQueue } from './output/output.ts';
-import type { DropCause, ReplyHolder } from './output/reply-memory.ts';
+import type { DropCause, ReplyHolder } from './output/reply-account.ts';
 import { type ReplyOwner, ReplyWriter } from './output/reply-writer.ts';
 import type { TenantAccount } from './policy/accounts.ts';
 import { TenantGate } from './policy/gate.ts';
@@ -532,9 +532,19 @@ export class Connection implements StreamHandler, Caller, ReplyOwner, ReplyHolde
     return sent;
   }
 
+  get receivedMs(): number {
+    return this.frames.receivedMs;
+  }
+
   resumeReads(): void {
     if (this.phase === 'closed') return;
     drainPending(this, this.frames.reader, this.context.replica.turn.nowMs);
+  }
+
+  checkProgress(): boolean {
+    const hasRead = this.output.checkProgress();
+    if (hasRead) this.recordProgress();
+    return hasRead;
   }
 
   /** Another connection's reply or event may be unfinished, so this one is released later. */
@@ -563,7 +573,7 @@ export class Connection implements StreamHandler, Caller, ReplyOwner, ReplyHolde
     if (this.phase !== 'closed') this.context.sendQueue.add(this);
   }
 
-  /** The kernel has taken a part of a long reply. */
+  /** The client has taken some of its output. */
   private recordProgress(): void {
     const nowMs = this.context.replica.clock.monotonicMs();
     if (this.phase === 'leaving') this.leftMs = nowMs;

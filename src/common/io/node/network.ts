@@ -20,6 +20,7 @@ import {
   takeHandles,
   writerPastStream,
 } from './sockets/accepted-socket.ts';
+import { queuedBytesOf } from './sockets/queued-bytes.ts';
 import { SocketStream } from './sockets/socket-stream.ts';
 import { hostToBind } from './sockets/wildcard.ts';
 
@@ -83,6 +84,7 @@ export function adoptPlaintext(
   let handler: StreamHandler | null = null;
   const socket = readInto(accepted, (bytes) => handler?.onData(bytes));
   const stream = new SocketStream(socket, writerPastStream(socket));
+  stream.queuedBytes = () => queuedBytesOf(socket);
   handler = accept(stream);
   if (handler === null) socket.destroy();
   else stream.attach(handler);

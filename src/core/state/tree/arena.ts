@@ -1,7 +1,7 @@
 import { assert } from '../../../common/base/assert.ts';
 import { partOf, viewOf } from '../../../common/base/bytes.ts';
 import { CHUNKS_MAX } from '../../../common/base/limits.ts';
-import { LargeBlobs, type SharedValue } from './large-blobs.ts';
+import { LargeBlobs, SharedValue } from './large-blobs.ts';
 
 /** A slab chunk; offsets in it take 18 bits. */
 export const CHUNK_BYTES = 262_144;
@@ -131,7 +131,7 @@ export class Arena {
   share(chunk: number, from: number, to: number): SharedValue {
     let value = this.shared.get(chunk);
     if (value === undefined) {
-      value = { bytes: partOf(this.chunks[chunk] as Uint8Array, from, to), readers: 0 };
+      value = new SharedValue(partOf(this.chunks[chunk] as Uint8Array, from, to));
       this.shared.set(chunk, value);
     }
     value.readers++;
@@ -248,7 +248,9 @@ export class Arena {
       this.pool.push({ bytes, view: this.views[chunk] as DataView });
     }
     this.draining.delete(chunk);
-    if ((this.shared.get(chunk)?.readers ?? 0) === 0) this.large.release(bytes);
+    const value = this.shared.get(chunk);
+    if (value === undefined || value.readers === 0) this.large.release(bytes);
+    else value.orphan();
     this.shared.delete(chunk);
     this.chunks[chunk] = NO_BYTES;
     this.views[chunk] = NO_VIEW;

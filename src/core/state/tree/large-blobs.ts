@@ -3,10 +3,22 @@ const SPARES_MAX = 32;
 const SPARE_BYTES_MAX = 8_388_608;
 
 /** A large value that replies refer to instead of copying it. */
-export interface SharedValue {
+export class SharedValue {
   readonly bytes: Uint8Array;
   /** The bytes stay unchanged while this is above 0. A reader that is done may decrement it. */
-  readers: number;
+  readers = 0;
+  /** Its owner has replaced or deleted it, so only its readers keep it in memory. */
+  isOrphaned = false;
+  onOrphaned: (() => void) | null = null;
+
+  constructor(bytes: Uint8Array) {
+    this.bytes = bytes;
+  }
+
+  orphan(): void {
+    this.isOrphaned = true;
+    this.onOrphaned?.();
+  }
 }
 
 /**

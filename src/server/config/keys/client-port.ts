@@ -215,7 +215,7 @@ export const limits: KeySection = {
       // The replies to one connection's deferred reads must fit.
       { kind: 'size', min: CLIENT_OUTPUT_BYTES_MIN, max: 1_099_511_627_776 },
       null,
-      'Memory for the unread replies and watch events of all clients. Above it, large reads wait, and clients that have stopped reading are disconnected to make room for them. It also limits the size of one multiRead reply.',
+      'Memory for the unread replies and watch events of all clients. Above it, reads that need more of it wait, and clients that have stopped reading are disconnected to make room for them. It also limits the size of one multiRead reply.',
       { property: 'quoll.maxUnreadBytes', defaultNote: 'a sixteenth of the memory' },
     ),
     honoured(

@@ -7,7 +7,7 @@ import type { Caller } from '../caller.ts';
 import { noteLargeRequest } from '../monitoring/large-message-hooks.ts';
 import { needsLeader, type OpcodeEntry, operationOf } from './opcodes.ts';
 import { elapsedMs, PendingKind } from './pending.ts';
-import { costOfRead } from './read-cost.ts';
+import { addedBytesOfRead, costOfRead } from './read-cost.ts';
 
 /**
  * Authorizes one request of an established session, then runs or defers it. The reader is at the
@@ -54,7 +54,7 @@ export function handleRequest(caller: Caller, reader: Reader): void {
     if (opcode === Op.ping) caller.pings.addDeferred();
   } else if (operation.kind === 'read' && delaysRead(caller)) {
     defer(caller, reader, from, PendingKind.barrier);
-  } else if (caller.context.replyMemory.isScarce && waitsForMemory(caller, reader, opcode)) {
+  } else if (caller.replies.output.needsAdmission && !admits(caller, reader, opcode)) {
     defer(caller, reader, from, PendingKind.request);
   } else {
     operation.handler(caller, reader, xid, opcode);
@@ -103,20 +103,18 @@ function isClosing({ phase }: Caller): boolean {
 /** For the oldest deferred request, which no write follows. */
 function mustWait(caller: Caller, reader: Reader): boolean {
   if (caller.replies.output.bytes > OUTPUT_HIGH_WATER_BYTES || caller.waitsForEvents()) return true;
-  if (!caller.context.replyMemory.isScarce) return false;
+  if (!caller.replies.output.needsAdmission) return false;
   // The estimate from its arrival may be out of date, above all on a server that lagged.
   const { bytes, view, detail: from, extra: to } = caller.pending;
   reader.reset(bytes, view, from, to);
   reader.i32();
-  return waitsForMemory(caller, reader, reader.i32());
+  return !admits(caller, reader, reader.i32());
 }
 
 /** The reader stays at the request's body. */
-function waitsForMemory(caller: Caller, reader: Reader, opcode: number): boolean {
-  if (operationOf(opcode).kind !== 'read') return false;
-  const { output } = caller.replies;
-  const { replyBytes } = costOfRead(caller, reader, opcode);
-  return !caller.context.replyMemory.admit(output.account, output.bytes + replyBytes);
+function admits(caller: Caller, reader: Reader, opcode: number): boolean {
+  if (operationOf(opcode).kind !== 'read') return true;
+  return caller.replies.output.admit(addedBytesOfRead(caller, reader, opcode));
 }
 
 /** An auth packet that arrives later must not change what the request may read. */

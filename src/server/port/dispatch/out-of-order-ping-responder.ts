@@ -100,8 +100,8 @@ export class OutOfOrderPingResponder implements PingCounts {
   private delayMs(nowMs: number): number {
     const { pending, context, replies } = this.caller;
     const { limitMs } = this;
-    const awaitsMemory = pending.isHeld && replies.output.account.wantedBytes !== null;
-    const sinceUs = awaitsMemory ? pending.xid : pending.awaitsLogSinceUs;
+    const awaitsOutput = pending.isHeld && replies.output.account.wait !== null;
+    const sinceUs = awaitsOutput ? pending.xid : pending.awaitsLogSinceUs;
     const leftMs = sinceUs === null ? limitMs : limitMs - elapsedMs(nowMs, sinceUs);
     if (leftMs > 0) return this.frames.isHeld ? 0 : leftMs;
     // The client of a server that is not ready, or alone cannot write, may do better elsewhere.

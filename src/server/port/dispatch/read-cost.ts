@@ -6,11 +6,13 @@ import {
 } from '../../../common/base/limits.ts';
 import type { Reader } from '../../../common/base/reader.ts';
 import { Op, STAT_BYTES } from '../../../common/protocol/constants.ts';
+import { SLAB_MAX_BYTES } from '../../../core/state/tree/arena.ts';
 import type { Row } from '../../../core/state/tree/layout.ts';
 import { LENGTH_BYTES } from '../../../core/state/tree/walked-children.ts';
 import type { Caller } from '../caller.ts';
 import { keeperReadCost } from '../keeper/reads.ts';
 import { expectedNamesBytes } from '../output/child-lists.ts';
+import { SHARED_BYTES_MIN } from '../output/reply-writer.ts';
 
 export interface ReadCost {
   /** The expected size of the reply. */
@@ -73,6 +75,25 @@ export function costOfRead(caller: Caller, reader: Reader, opcode: number): Read
     default:
       return roughCost(0, false);
   }
+}
+
+/** What the reply is expected to add to the server's memory: its size, less what it shares. */
+export function addedBytesOfRead(caller: Caller, reader: Reader, opcode: number): number {
+  let bytes = costOfRead(caller, reader, opcode).replyBytes;
+  const hasData = opcode === Op.getData || opcode === Op.getExact;
+  const hasNames =
+    opcode === Op.getChildren || opcode === Op.getChildren2 || opcode === Op.getExact;
+  const row = bytes > SHARED_BYTES_MIN && (hasData || hasNames) ? rowOf(caller, reader) : 0;
+  if (row === 0) return bytes;
+  const { tenant, context } = caller;
+  const { tree } = context.state;
+  if (hasData && tree.dataLength(row) > SLAB_MAX_BYTES && !context.replyMemory.hasOrphanOf(row))
+    bytes -= tree.dataLength(row);
+  if (hasNames && context.childLists.cachedBytesOf(row) >= SHARED_BYTES_MIN) {
+    const hides = tenant?.policy.trie.ofRow(tree, row)?.hidesChildren(tenant) === true;
+    if (!hides) bytes -= expectedNamesBytes(tree, row, CHILD_NAME_BYTES_MIN);
+  }
+  return Math.max(bytes, OVERHEAD_BYTES);
 }
 
 function knownCost(bytes: number): ReadCost {

@@ -38,12 +38,13 @@ export function stallOfUnconfirmed(caller: Caller, opcode: number): Stall | null
 }
 
 function limitOf(caller: Caller): Stall | null {
-  const { pending, context } = caller;
+  const { pending, context, replies } = caller;
   const isAtOwnLimit =
     pending.count >= OUTSTANDING_REQUESTS_MAX ||
     pending.requests >= SMALL_REQUESTS_DEFERRED_MAX ||
     (pending.requests >= REQUESTS_DEFERRED_MAX && pending.riskBytes >= OUTPUT_HIGH_WATER_BYTES) ||
     pending.hasCostlyRead ||
+    replies.output.account.wait === 'socket' ||
     pending.byteCount + pending.writeBytes >= OUTSTANDING_BYTES_MAX;
   if (isAtOwnLimit) return 'earlier-requests';
   const isAtSharedLimit =
@@ -71,7 +72,8 @@ function hasItsWrites({ account, context }: Caller): boolean {
  * nothing: the kernel accepts a lot of data for a dead host.
  */
 export function recordReadProgress(caller: Caller, nowMs: number): void {
-  if (caller.replies.output.bytes <= OUTPUT_HIGH_WATER_BYTES) return;
+  const { output } = caller.replies;
+  if (output.bytes <= OUTPUT_HIGH_WATER_BYTES && output.account.wait !== 'socket') return;
   const { attachment } = caller;
   caller.nowMs = nowMs;
   if (attachment !== null) caller.context.replica.leases.noteInput(attachment, nowMs);
@@ -103,9 +105,7 @@ export function waitsForReads(caller: Caller, opcode: number): boolean {
   const { output } = replies;
   if (pending.barriers > 0 && output.bytes + pending.riskBytes > OUTPUT_HIGH_WATER_BYTES)
     return true;
-  const { replyBytes, promisedBytes } = pending;
-  const bytes = output.bytes + replyBytes;
-  return !caller.context.replyMemory.mayPromise(output.account, bytes, replyBytes - promisedBytes);
+  return !output.mayPromise(pending.replyBytes, pending.promisedBytes);
 }
 
 /**

@@ -11,7 +11,7 @@
 // So the new children are the first ones in the tree, and a listed child is gone if its row is free
 // or holds a new znode. A failed multi restores the rows, and so leaves nothing to find.
 import { partOf, viewOf } from '../../../common/base/bytes.ts';
-import type { SharedValue } from '../../../core/state/tree/large-blobs.ts';
+import { SharedValue } from '../../../core/state/tree/large-blobs.ts';
 import type { Row } from '../../../core/state/tree/layout.ts';
 import type { Tree } from '../../../core/state/tree/tree.ts';
 import { LENGTH_BYTES, type WalkedChildren } from '../../../core/state/tree/walked-children.ts';
@@ -21,7 +21,7 @@ const NAMES_PER_REMOVAL = 8;
 const BEFORE_ALL_ZXIDS = -1;
 const NO_NAMES = new Uint8Array(0);
 const NO_ROWS = new Int32Array(0);
-const NO_VALUE: SharedValue = { bytes: NO_NAMES, readers: 0 };
+const NO_VALUE = new SharedValue(NO_NAMES);
 
 export class ChildList {
   /** The names as jute strings, oldest first. They stay unchanged while they have readers. */
@@ -64,7 +64,7 @@ export class ChildList {
     added.copyTo(this.names, this.size, this.rows, this.count);
     this.count = count;
     this.size = size;
-    this.value = { bytes: partOf(this.names, 0, size), readers: 0 };
+    this.value = new SharedValue(partOf(this.names, 0, size));
     this.zxid = zxid;
     this.rowMoves = tree.rowMoves;
   }
@@ -123,6 +123,7 @@ export class ChildList {
     }
     this.rows = rows;
     this.names = names;
+    if (this.isBeingSent) this.value.orphan();
     this.value = NO_VALUE;
   }
 }

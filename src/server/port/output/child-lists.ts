@@ -69,6 +69,13 @@ export class ChildListCache implements BodyWriter {
     return list.value;
   }
 
+  /** The size of the names if the cache has them as they are now; otherwise 0. */
+  cachedBytesOf(parent: Row): number {
+    const { tree } = this.state;
+    const list = tree.childCount(parent) < this.childrenMin ? undefined : this.lists.get(parent);
+    return list?.isCurrent(tree, parent) === true ? list.value.bytes.length : 0;
+  }
+
   writeChildren(parent: Row, out: Writer): void {
     const { tree } = this.state;
     const names =
@@ -110,7 +117,10 @@ export class ChildListCache implements BodyWriter {
     if (list.memoryBytes === bytesBefore) return;
     this.lists.delete(parent);
     this.bytes -= bytesBefore;
-    if (list.memoryBytes > this.bytesMax) return;
+    if (list.memoryBytes > this.bytesMax) {
+      list.value.orphan();
+      return;
+    }
     this.makeRoom(list.memoryBytes);
     this.lists.set(parent, list);
     this.bytes += list.memoryBytes;
@@ -122,7 +132,10 @@ export class ChildListCache implements BodyWriter {
       if (lists.size < CHILD_LISTS_MAX && this.bytes + bytes <= this.bytesMax) return;
       lists.delete(parent);
       if (list.isUsed) lists.set(parent, list);
-      else this.bytes -= list.memoryBytes;
+      else {
+        this.bytes -= list.memoryBytes;
+        list.value.orphan();
+      }
       list.isUsed = false;
     }
   }

@@ -2,25 +2,23 @@ import { partOf } from '../../../common/base/bytes.ts';
 import type { Writer } from '../../../common/base/writer.ts';
 import type { SharedValue } from '../../../core/state/tree/large-blobs.ts';
 import type { OutputPool } from './output-pool.ts';
-import type { ReplyMemory } from './reply-memory.ts';
 
 interface SharedBody {
   /** The offset in the writer at which the body belongs. */
   readonly at: number;
   readonly bytes: Uint8Array;
-  /** `ReplyMemory` counts it as a shared body. */
-  readonly isRetained: boolean;
-  readonly value?: SharedValue | undefined;
+  /** Absent unless the bytes belong to the tree or to the cache of lists. */
+  readonly value?: SharedValue;
 }
 
 /** Consecutive replies: a pooled buffer, and the large bodies that are not copied into it. */
 export class OutputBatch {
   writer: Writer | null = null;
   sharedBytes = 0;
-  /** The part of `sharedBytes` whose memory is reserved elsewhere, and not in `ReplyMemory`. */
-  reservedBytes = 0;
+  /** The part of `sharedBytes` that is in values and lists. */
+  valueBytes = 0;
   /** The part of `sharedBytes` that is in earlier buffers of this batch. */
-  sealedBytes = 0;
+  private sealedBytes = 0;
   private onFreed: (() => void)[] | null = null;
   private shared: SharedBody[] | null = null;
 
@@ -28,19 +26,22 @@ export class OutputBatch {
     return this.writer === null ? 0 : this.writer.at + this.sharedBytes;
   }
 
-  share(at: number, bytes: Uint8Array, memory: ReplyMemory, value?: SharedValue): void {
+  get copiedBytes(): number {
+    return (this.writer?.at ?? 0) + this.sealedBytes;
+  }
+
+  share(at: number, value: SharedValue): void {
     this.shared ??= [];
-    this.shared.push({ at, bytes, isRetained: true, value });
-    this.sharedBytes += bytes.length;
-    memory.retain(bytes);
+    this.shared.push({ at, bytes: value.bytes, value });
+    this.sharedBytes += value.bytes.length;
+    this.valueBytes += value.bytes.length;
   }
 
   shareReserved(at: number, chunks: readonly Uint8Array[], onFreed: () => void): void {
     this.shared ??= [];
     for (const bytes of chunks) {
-      this.shared.push({ at, bytes, isRetained: false });
+      this.shared.push({ at, bytes });
       this.sharedBytes += bytes.length;
-      this.reservedBytes += bytes.length;
     }
     this.onFreed = [...(this.onFreed ?? []), onFreed];
   }
@@ -51,8 +52,7 @@ export class OutputBatch {
     const bodies: SharedBody[] = [];
     let from = 0;
     const keepUpTo = (to: number): void => {
-      if (from < to)
-        bodies.push({ at: 0, bytes: partOf(writer.bytes, from, to), isRetained: false });
+      if (from < to) bodies.push({ at: 0, bytes: partOf(writer.bytes, from, to) });
       from = to;
     };
     for (const body of this.shared ?? []) {
@@ -93,13 +93,13 @@ export class OutputBatch {
     for (const { value } of this.shared ?? []) if (value !== undefined) value.readers--;
   }
 
-  clear(pool: OutputPool, memory: ReplyMemory): void {
+  clear(pool: OutputPool, release: (value: SharedValue) => void): void {
     if (this.writer !== null) pool.release(this.writer);
     this.writer = null;
     if (this.shared === null) return;
-    for (const { bytes, isRetained } of this.shared) if (isRetained) memory.release(bytes);
+    for (const { value } of this.shared) if (value !== undefined) release(value);
     for (const onFreed of this.onFreed ?? []) onFreed();
     this.shared = this.onFreed = null;
-    this.sharedBytes = this.reservedBytes = this.sealedBytes = 0;
+    this.sharedBytes = this.valueBytes = this.sealedBytes = 0;
   }
 }

@@ -3,6 +3,7 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { OUTPUT_PART_BYTES } from '../../../common/base/limits.ts';
 import { InstantPeer } from '../../../common/io/memory/instant-network.ts';
+import { SharedValue } from '../../../core/state/tree/large-blobs.ts';
 import { TestServer } from '../test-server.test-helper.ts';
 import { OutputQueue } from './output.ts';
 import { OutputPool } from './output-pool.ts';
@@ -24,16 +25,18 @@ function say({ output }: { output: OutputQueue }, bytes: number): void {
 }
 
 describe('shared bodies', () => {
-  it('count once, however many clients have yet to read them', () => {
+  it('count only as orphans, and then once, however many clients have yet to read them', () => {
     const memory = newMemory();
-    const body = new Uint8Array(2 * MIB);
+    const body = new SharedValue(new Uint8Array(2 * MIB));
     const clients = Array.from({ length: 10 }, () => outputOf(memory));
     for (const client of clients) {
       client.peer.reading = false;
       client.peer.stream.writev = () => false;
-      client.output.share(body);
+      client.output.share(body, 1);
       say(client, 10);
     }
+    expect(memory.bytes).toBe(0);
+    body.orphan();
     expect(memory.bytes).toBe(2 * MIB);
     for (const { output } of clients) output.discard();
     expect(memory.bytes).toBe(0);
@@ -56,7 +59,7 @@ describe('shared bodies', () => {
       };
       const actions = {
         copy: (length: number) => output.writer.raw(next(length)),
-        share: (length: number) => output.share(next(length)),
+        share: (length: number) => output.share(new SharedValue(next(length)), 1),
         seal: (length: number) => {
           actions.copy(length);
           output.nextWriter();

@@ -1,10 +1,16 @@
-import { OUTPUT_ALLOWANCE_BYTES, OUTPUT_PART_BYTES } from '../../../common/base/limits.ts';
+import {
+  CLIENT_OUTPUT_BYTES_MAX,
+  OUTPUT_ALLOWANCE_BYTES,
+  OUTPUT_PART_BYTES,
+} from '../../../common/base/limits.ts';
 import type { Writer } from '../../../common/base/writer.ts';
 import type { Stream } from '../../../common/io/network.ts';
 import type { SharedValue } from '../../../core/state/tree/large-blobs.ts';
+import type { Row } from '../../../core/state/tree/layout.ts';
 import { OutputBatch } from './output-batch.ts';
 import type { OutputPool } from './output-pool.ts';
-import { ReplyAccount, type ReplyHolder, type ReplyMemory } from './reply-memory.ts';
+import { ReplyAccount, type ReplyHolder } from './reply-account.ts';
+import type { ReplyMemory } from './reply-memory.ts';
 
 /**
  * The unsent replies of one connection. They collect in one batch while the previous batch is sent,
@@ -25,6 +31,9 @@ export class OutputQueue {
   /** The account was not empty when it was last counted. */
   private isCounted = false;
   private isDiscarded = false;
+  /** `Stream.queuedBytes` at the last check of the current part. */
+  private queuedBytes: number | undefined = undefined;
+  private readonly release = (value: SharedValue): void => this.memory.release(this.account, value);
 
   constructor(pool: OutputPool, memory: ReplyMemory, stream: Stream, holder: ReplyHolder) {
     this.account = new ReplyAccount(holder);
@@ -49,9 +58,50 @@ export class OutputQueue {
     return this.partBytes === 0 && this.bytes > 0;
   }
 
-  /** Appends `bytes` without copying them. They belong to `value`, or else never change. */
-  share(bytes: Uint8Array, value?: SharedValue): void {
-    if (!this.isDiscarded) this.gathering.share(this.writer.at, bytes, this.memory, value);
+  /** While this is false, every read may run, and `admit` need not be asked. */
+  get needsAdmission(): boolean {
+    return this.memory.isScarce || this.isBackedUp || this.account.wait !== null;
+  }
+
+  /**
+   * Whether a read may run whose reply is expected to add `bytes` to the server's memory. Reads
+   * keep the pace of their own socket, so only a reply that alone exceeds the allowance competes
+   * with other connections. After a refusal, a flush or `resumeReads` is the time to ask again.
+   */
+  admit(bytes: number): boolean {
+    const { account, memory } = this;
+    const mayRun = !memory.isScarce || this.copiedBytes + bytes <= OUTPUT_ALLOWANCE_BYTES;
+    if (this.isBackedUp || (!mayRun && this.bytes > 0)) account.wait = 'socket';
+    else account.wait = mayRun || memory.admit(account, bytes) ? null : 'memory';
+    if (account.wait !== 'memory') memory.stopWaiting(account);
+    if (account.wait === null) account.waitingSinceMs = null;
+    if (account.wait === 'socket' || this.isCounted) this.count();
+    return account.wait === null;
+  }
+
+  /**
+   * Whether a write may follow reads whose replies are expected to take `bytes`, of which
+   * `promisedBytes` are promised already. Shared values count, because the write may orphan them.
+   */
+  mayPromise(bytes: number, promisedBytes: number): boolean {
+    const totalBytes = this.bytes + bytes;
+    if (totalBytes <= OUTPUT_ALLOWANCE_BYTES) return true;
+    if (this.isBackedUp || totalBytes > CLIENT_OUTPUT_BYTES_MAX / 2) return false;
+    return this.memory.mayPromise(bytes - promisedBytes);
+  }
+
+  /** Whether the client has taken any byte of the current part since the last call. */
+  checkProgress(): boolean {
+    const before = this.queuedBytes;
+    this.queuedBytes = this.stream.queuedBytes?.();
+    return before !== undefined && this.queuedBytes !== before;
+  }
+
+  /** Appends the data or the list of the znode in `row` without copying it. */
+  share(value: SharedValue, row: Row): void {
+    if (this.isDiscarded) return;
+    this.gathering.share(this.writer.at, value);
+    this.memory.retain(this.account, value, row);
   }
 
   /**
@@ -78,15 +128,23 @@ export class OutputQueue {
   /** Brings the account up to date. A batch keeps all its memory until its last part is sent. */
   count(): void {
     const { gathering, leaving } = this;
-    const sealed = gathering.sealedBytes + leaving.sealedBytes;
-    const written = (gathering.writer?.at ?? 0) + (leaving.writer?.at ?? 0);
-    const copied = sealed + written + (this.joined?.at ?? 0);
-    const reserved = gathering.reservedBytes + leaving.reservedBytes;
-    const shared = gathering.sharedBytes + leaving.sharedBytes - reserved - sealed;
-    this.isCounted = copied > 0;
+    const copied = this.copiedBytes;
+    const shared = gathering.valueBytes + leaving.valueBytes;
+    this.isCounted = copied > 0 || this.account.wait === 'socket';
     // The request that was running when its connection closed still writes its reply.
     if (this.isDiscarded) this.memory.count(this.account, 0, 0);
     else this.memory.count(this.account, copied, shared);
+  }
+
+  /** Counts a frame of which `copiedBytes` are in the buffer, and `plannedBytes` were admitted. */
+  countFrame(copiedBytes: number, sharedBytes: number, plannedBytes: number): void {
+    const { account } = this;
+    if (copiedBytes > plannedBytes) {
+      account.unplannedBytes += copiedBytes - plannedBytes;
+      account.hasOutgrown ||= plannedBytes > 0;
+    }
+    this.count();
+    this.memory.enforce(account, copiedBytes + sharedBytes);
   }
 
   /** Writes parts until the stream is full or `budgetBytes` is reached. Returns their size. */
@@ -99,7 +157,8 @@ export class OutputQueue {
 
   /** The kernel has taken the last part; `flush` goes on with the next. */
   drained(): void {
-    this.account.blockedChecks = null;
+    this.account.idleChecks = null;
+    this.queuedBytes = undefined;
     this.finishPart();
     this.count();
   }
@@ -107,10 +166,11 @@ export class OutputQueue {
   /** The connection is gone. A buffer that the socket may still hold is not reused. */
   discard(): void {
     this.isDiscarded = true;
+    this.account.wait = null;
     this.memory.stopWaiting(this.account);
     this.leaving.writer = this.joined = null;
-    this.leaving.clear(this.pool, this.memory);
-    this.gathering.clear(this.pool, this.memory);
+    this.leaving.clear(this.pool, this.release);
+    this.gathering.clear(this.pool, this.release);
     this.leavingBytes = this.partBytes = 0;
     this.count();
   }
@@ -123,6 +183,18 @@ export class OutputQueue {
     this.gathering.writer = writer;
   }
 
+  /**
+   * The socket is full, and the next batch is ready. Earlier output does not count, so that a steady
+   * flow of events cannot keep the reads from running.
+   */
+  private get isBackedUp(): boolean {
+    return this.partBytes > 0 && this.gathering.length > OUTPUT_ALLOWANCE_BYTES;
+  }
+
+  private get copiedBytes(): number {
+    return this.gathering.copiedBytes + this.leaving.copiedBytes + (this.joined?.at ?? 0);
+  }
+
   private writePart(): number {
     if (this.leavingBytes === 0) {
       const empty = this.leaving;
@@ -131,7 +203,7 @@ export class OutputQueue {
       this.leavingBytes = this.leaving.length;
     }
     const { leaving } = this;
-    // Short parts keep a slow client from looking stalled, and `joined` within the allowance.
+    // Short parts keep `joined` within the allowance, and show progress without `queuedBytes`.
     const isShort = this.leavingBytes > OUTPUT_ALLOWANCE_BYTES && this.memory.isScarce;
     const count = Math.min(this.leavingBytes, isShort ? OUTPUT_ALLOWANCE_BYTES : OUTPUT_PART_BYTES);
     this.partBytes = count;
@@ -139,7 +211,7 @@ export class OutputQueue {
     const isWhole = leaving.sharedBytes === 0 && count === writer.at;
     const isSent = isWhole ? this.stream.write(writer.lend()) : this.writeViews();
     if (isSent) this.finishPart();
-    else this.account.blockedChecks = 0;
+    else this.account.idleChecks = 0;
     return count;
   }
 
@@ -161,6 +233,6 @@ export class OutputQueue {
     this.joined = null;
     if (this.leavingBytes > 0) return;
     if (this.leaving.sharedBytes > 0) this.leaving.releaseValues();
-    this.leaving.clear(this.pool, this.memory);
+    this.leaving.clear(this.pool, this.release);
   }
 }

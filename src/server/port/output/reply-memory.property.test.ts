@@ -25,7 +25,7 @@ const THRESHOLDS = [
   LIMIT / 4,
   OUTPUT_HIGH_WATER_BYTES,
   LIMIT / 2,
-  2 * OUTPUT_HIGH_WATER_BYTES,
+  (3 * LIMIT) / 4,
   LIMIT,
 ];
 const SIZES = [100, ...THRESHOLDS.flatMap((bytes) => [0.95 * bytes, 1.05 * bytes])];
@@ -51,18 +51,27 @@ const KINDS = {
   },
 };
 
-/** What the connections' batches refer to, found without the server's own accounts. */
-function heldBytes({ context }: TestServer): number {
-  const bodies = new Set<Uint8Array>();
-  let bytes = 0;
+/** What only the connections' batches refer to, found without the server's own accounts. */
+function heldBytes({ context, state }: TestServer): { buffers: number; orphans: number } {
+  const owned = new Set([
+    ...state.tree.arena.chunks.map(({ buffer }) => buffer),
+    ...[...context.childLists.lists.values()].map(({ names }) => names.buffer),
+  ]);
+  const orphans = new Set<Uint8Array>();
+  let buffers = 0;
   for (const { replies } of context.connections) {
     const { gathering, leaving, joined } = replies.output;
-    const copied = [gathering.writer, leaving.writer, joined].map((writer) => writer?.at ?? 0);
-    bytes += Math.max(copied[0] + copied[1] + copied[2] - OUTPUT_ALLOWANCE_BYTES, 0);
-    for (const batch of [gathering, leaving])
-      for (const body of batch.shared ?? []) bodies.add(body.bytes);
+    let copied = joined?.at ?? 0;
+    for (const batch of [gathering, leaving]) {
+      copied += batch.writer?.at ?? 0;
+      for (const { bytes, value } of batch.shared ?? []) {
+        if (value === undefined) copied += bytes.length;
+        else if (!owned.has(bytes.buffer)) orphans.add(bytes);
+      }
+    }
+    buffers += Math.max(copied - OUTPUT_ALLOWANCE_BYTES, 0);
   }
-  return [...bodies].reduce((sum, body) => sum + body.length, bytes);
+  return { buffers, orphans: [...orphans].reduce((sum, body) => sum + body.length, 0) };
 }
 
 const scenario = fc.record({
@@ -121,16 +130,20 @@ it('replies of any size stay within their memory, and clients that read get them
     const peers = clients.map(() => server.client(600_000));
 
     let peakBytes = 0;
-    const measure = () => {
-      peakBytes = Math.max(peakBytes, heldBytes(server));
-    };
     for (const { replies } of server.context.connections) {
       const { finishFrame } = replies;
       replies.finishFrame = (...args) => {
         finishFrame.apply(replies, args);
-        measure();
+        peakBytes = Math.max(peakBytes, heldBytes(server).buffers);
       };
     }
+    // A write makes orphans at once, and their readers are closed at the end of its turn.
+    const settle = () => {
+      server.clock.settle();
+      const { buffers, orphans } = heldBytes(server);
+      expect(memory.bytes).toBeGreaterThanOrEqual(orphans);
+      peakBytes = Math.max(peakBytes, buffers + orphans);
+    };
 
     server.log.automatic = !arrivesTogether && !grows;
     if (grows) server.exchange(writer, ...grow(bytes));
@@ -140,9 +153,9 @@ it('replies of any size stay within their memory, and clients that read get them
       else if (changes) writer.send(grow(bytes)[0]);
       peers[i].reading = reading === 'promptly';
       peers[i].send(Buffer.concat(requests.map((kind) => (kind === 'read' ? read : WRITE))));
-      if (!arrivesTogether) server.clock.settle();
+      if (!arrivesTogether) settle();
     }
-    server.clock.settle();
+    settle();
     server.log.automatic = true;
     server.log.finish();
 
@@ -160,7 +173,7 @@ it('replies of any size stay within their memory, and clients that read get them
         peer.resumeReading();
         peer.reading = false;
       }
-      server.clock.settle();
+      settle();
     }
 
     const largestBytes = 1.3 * bytes + 10_000;
@@ -170,7 +183,7 @@ it('replies of any size stay within their memory, and clients that read get them
       expect(replies(peers[i]).map(({ err }) => err)).toEqual(requests.map(() => Err.ok));
     }
     for (const peer of peers) peer.hangUp();
-    server.clock.settle();
+    settle();
     expect([memory.bytes, memory.promisedBytes, memory.isScarce]).toEqual([0, 0, false]);
   });
   fc.assert(property, { numRuns: 70, examples: [...bursts, unevenNames] });

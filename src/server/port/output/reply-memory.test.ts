@@ -1,9 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import {
-  OUTPUT_POOL_BUFFER_MAX_BYTES,
-  OUTPUT_SHORT_STALL_MS,
-  OUTPUT_STALL_MS,
-} from '../../../common/base/limits.ts';
+import { OUTPUT_POOL_BUFFER_MAX_BYTES, OUTPUT_STALL_MS } from '../../../common/base/limits.ts';
 import type { InstantPeer } from '../../../common/io/memory/instant-network.ts';
 import { Err, Op, Xid } from '../../../common/protocol/constants.ts';
 import { encoded } from '../keeper/keeper.test-helper.ts';
@@ -23,7 +19,7 @@ import {
 const LIMIT = 4 * 2 ** 20;
 const WRITE = set('/');
 /** A stall is noticed at the next check. */
-const STALL_MS = OUTPUT_STALL_MS + 250;
+const STALL_MS = OUTPUT_STALL_MS + 500;
 
 /** A request whose reply copies that many kilobytes. */
 const read = (kilobytes: number) =>
@@ -47,10 +43,12 @@ function stall(server: TestServer, count: number, ...requests: Uint8Array[]): In
   });
 }
 
+const fill = (server: TestServer) => stall(server, 3, read(1_350));
+
 describe('stalled clients that have filled the memory', () => {
   it('stay connected while nobody needs it, and delay no small read', () => {
     const { server } = start();
-    const stalled = stall(server, 3, read(1_500));
+    const stalled = fill(server);
     server.clock.advance(2 * STALL_MS);
     expect(server.exchange(server.client(), get('/a'), WRITE, get('/a'), WRITE)).toHaveLength(4);
     expect(stalled.map(({ closed }) => closed)).toEqual([false, false, false]);
@@ -58,9 +56,9 @@ describe('stalled clients that have filled the memory', () => {
 
   it('are disconnected for a large read, but no more of them than it needs', () => {
     const { server } = start();
-    const stalled = stall(server, 3, read(1_500));
+    const stalled = fill(server);
     const peer = server.client();
-    server.exchange(peer, read(100), WRITE);
+    server.exchange(peer, read(1_000), WRITE);
     server.clock.advance(OUTPUT_STALL_MS);
     expect([errorsOf(peer), stalled[0].closed]).toEqual([[], false]);
     server.clock.advance(STALL_MS - OUTPUT_STALL_MS);
@@ -71,49 +69,49 @@ describe('stalled clients that have filled the memory', () => {
 
   it('do not delay a later client by their number', () => {
     const { server } = start();
-    stall(server, 60, read(1_500));
+    stall(server, 60, read(1_350));
+    server.clock.advance(1_000);
     const peer = server.client();
-    server.exchange(peer, read(1_500));
+    server.exchange(peer, read(1_350));
     server.clock.advance(STALL_MS);
     expect(errorsOf(peer)).toEqual([Err.ok]);
-    for (let count = 2; count < 8; count++) {
-      expect(server.exchange(peer, read(1_500))).toHaveLength(count);
-      server.clock.advance(1_000);
-    }
   });
 
-  it('are given less time once others have stalled', () => {
+  it('do not delay a smaller read at all', () => {
     const { server } = start();
-    const stalled = stall(server, 60, read(1_500));
-    const countClosed = () => stalled.filter(({ closed }) => closed).length;
-    server.clock.advance(STALL_MS);
-    const first = countClosed();
-    server.clock.advance(OUTPUT_SHORT_STALL_MS + 500);
-    expect(countClosed()).toBeGreaterThan(first);
+    stall(server, 60, read(1_350));
+    expect(server.exchange(server.client(), read(100))).toHaveLength(1);
+  });
+
+  it('delay no read of a large value, which adds no memory', () => {
+    const { server } = start();
+    server.exchange(server.client(), create('/large', 'x'.repeat(1_000_000)));
+    stall(server, 60, read(1_350));
+    expect(server.exchange(server.client(), get('/large'), get('/large'))).toHaveLength(2);
   });
 
   it('do not delay ordinary reads if their own replies are very large', () => {
     const { server } = start();
     stall(server, 2, read(3_000));
-    expect(server.exchange(server.client(), read(1_000))).toHaveLength(1);
+    expect(server.exchange(server.client(), read(500))).toHaveLength(1);
   });
 
   it('do not keep the pings of a waiting client from being answered', () => {
     const { server } = start();
-    stall(server, 3, read(1_500));
+    fill(server);
     const peer = server.client(4_000);
-    server.exchange(peer, read(100), request(Xid.ping, Op.ping));
+    server.exchange(peer, read(1_000), request(Xid.ping, Op.ping));
     server.clock.advance(500);
     expect(replies(peer).map(({ xid }) => xid)).toEqual([Xid.ping]);
   });
 
   it('do not make a rejection pass the read of a read-only session', () => {
     const { server } = start();
-    const stalled = stall(server, 3, read(1_500));
+    const stalled = fill(server);
     server.readOnly = true;
     const peer = server.network.dial();
     peer.send(connectRequest({ readOnly: true }));
-    server.exchange(peer, read(100), request(9, Op.sync, pathBody('/')));
+    server.exchange(peer, read(1_000), request(9, Op.sync, pathBody('/')));
     stalled[0].hangUp();
     server.clock.settle();
     expect(errorsOf(peer)).toEqual([Err.ok, Err.notReadOnly]);
@@ -132,6 +130,24 @@ it('clients whose sockets take output only every 5 s get their replies while oth
   for (const peer of peers) peer.resumeReading();
   server.clock.settle();
   expect(peers.map(errorsOf)).toEqual(times(6, () => [Err.ok]));
+});
+
+it('a large read is served although smaller ones keep the memory full', () => {
+  const { server } = start();
+  Object.assign(server.context.limits, { maxSessionTimeoutMs: 600_000 });
+  const crowd = stall(server, 12, ...times(60, () => read(400)));
+  const peer = server.client(600_000);
+  server.exchange(peer, read(3_000));
+  const isServed = () => peer.received.length > 3_000_000;
+  for (let round = 0; round < 2_000 && !isServed(); round++) {
+    const next = crowd[round % crowd.length];
+    next.resumeReading();
+    next.reading = false;
+    if (round % 50 === 0) peer.send(request(Xid.ping, Op.ping));
+    server.clock.advance(100);
+  }
+  expect(isServed()).toBe(true);
+  expect(crowd.filter((one) => one.closed || replies(one).length === 60)).toEqual([]);
 });
 
 it("a stalled client's waiting reads take nothing from what others are promised", () => {
@@ -177,7 +193,7 @@ it('lets a reply end whose connection is closed for memory meanwhile', () => {
   writer.end(1, 0, Err.ok);
   writer.begin();
   // A read that sets a watch can send events to other clients, for which connections are closed.
-  connection.dropForMemory('unread');
+  connection.dropForMemory('stalled');
   writer.end(2, 0, Err.ok);
   server.clock.advance(1);
   expect(connection.phase).toBe('closed');

@@ -1,13 +1,14 @@
-// The memory of all unsent output, and every decision that depends on it.
+// The memory that unsent output adds to the server's, and every decision that depends on it.
 //
-// The invariant: apart from an allowance for each connection, unsent output takes at most twice the
-// limit, plus its largest reply.
+// The invariant: apart from an allowance for each connection, unsent output adds at most twice the
+// limit, plus its largest reply. A value or list that a reply shares with the tree or the cache
+// adds nothing until it is orphaned, that is, until only replies keep it.
 //
-// - A read starts only while there is room, and otherwise waits.
+// - A read that needs more than its allowance starts only while there is room, and otherwise waits.
 // - A read that a write follows cannot wait, so that write is submitted only if the expected reply
 //   can be promised. All promises together take at most half of the limit.
 // - Those two rules keep output below twice the limit, unless it comes unasked: events, the results
-//   of writes, and replies that are larger than expected. For those, connections are closed.
+//   of writes, orphans, and replies that are larger than expected. For those, connections are closed.
 //
 // Clients that do not read would keep the room for good, so they are closed when others need it.
 import { CHECKS, check } from '../../../common/base/check.ts';
@@ -15,50 +16,20 @@ import {
   CLIENT_OUTPUT_BYTES_MAX,
   CLIENT_OUTPUT_BYTES_MIN,
   OUTPUT_ALLOWANCE_BYTES,
-  OUTPUT_HIGH_WATER_BYTES,
-  OUTPUT_SHORT_STALL_MS,
   OUTPUT_STALL_MS,
   REPLY_OUTPUT_SHARE,
 } from '../../../common/base/limits.ts';
 import type { Clock } from '../../../common/io/clock.ts';
+import type { SharedValue } from '../../../core/state/tree/large-blobs.ts';
+import type { Row } from '../../../core/state/tree/layout.ts';
 import type { EventLoopTurn, Flushable } from '../../replica/turn.ts';
+import type { ReplyAccount } from './reply-account.ts';
 
 /** A stall is counted in checks, not in time, so that a pause of the server does not count. */
-const STALL_CHECK_MS = 250;
-/** The most that a connection holds if each of its replies is ordinary. */
-const ORDINARY_BYTES_MAX = 2 * OUTPUT_HIGH_WATER_BYTES;
-
-/** Why a connection is closed: it does not read, or its replies were larger than promised. */
-export type DropCause = 'unread' | 'outgrown';
-
-/** The connection behind a `ReplyAccount`. */
-export interface ReplyHolder {
-  /** Runs the reads that wait for memory. */
-  resumeReads(): void;
-  /** Discards the output now, and closes the connection. */
-  dropForMemory(cause: DropCause): void;
-}
-
-/** One connection's part in the memory. */
-export class ReplyAccount {
-  readonly holder: ReplyHolder;
-  /** Its buffers, less the allowance. */
-  copiedBytes = 0;
-  /** The part of its output that nothing has admitted. */
-  unplannedBytes = 0;
-  hasOutgrown = false;
-  /** The checks since the socket stopped taking output; null while it takes output. */
-  blockedChecks: number | null = null;
-  /** Its output with the next reply, as expected; null unless it waits for memory. */
-  wantedBytes: number | null = null;
-
-  constructor(holder: ReplyHolder) {
-    this.holder = holder;
-  }
-}
+const PROGRESS_CHECK_MS = 500;
 
 export class ReplyMemory implements Flushable {
-  /** All output beyond the allowances. A body that several replies share counts once. */
+  /** The buffers beyond the allowances, and the orphans. */
   bytes = 0;
   readonly bytesMax: number;
   /** The size up to which a read may build a reply out of many results. */
@@ -67,22 +38,16 @@ export class ReplyMemory implements Flushable {
   promisedBytes = 0;
   private readonly turn: EventLoopTurn;
   private readonly clock: Clock;
-  /** The part of `bytes` in buffers and bodies of at most `ORDINARY_BYTES_MAX`. */
-  private ordinaryBytes = 0;
-  /** The largest reply since `bytes` was below the limit. */
-  private largestBytes = 0;
-  /** The bodies that the current frame was the first to share. */
-  private newSharedBytes = 0;
-  /** How many unsent replies refer to each shared body. */
-  private readonly bodies = new Map<Uint8Array, number>();
-  /** The accounts that have a part in `bytes`. */
+  /** How many unsent replies refer to each shared value. */
+  private readonly values = new Map<SharedValue, number>();
+  /** The orphans among them, each with its znode. */
+  private readonly orphans = new Map<SharedValue, Row>();
+  /** The accounts that have more output than their allowance, or wait for their socket. */
   private readonly holding = new Set<ReplyAccount>();
-  /** Oldest first. */
-  private readonly waiting: ReplyAccount[] = [];
+  private readonly waiting = new Set<ReplyAccount>();
   private served: ReplyAccount | null = null;
-  private isNewestNext = false;
-  /** Stalled clients have just been closed, so those that still wait may well stall too. */
-  private waryUntilMs = Number.NEGATIVE_INFINITY;
+  /** The largest of the accounts' replies; null if it must be found again. */
+  private knownLargestBytes: number | null = null;
   private isScheduled = false;
   private cancelCheck: (() => void) | null = null;
 
@@ -97,9 +62,9 @@ export class ReplyMemory implements Flushable {
     this.replyBytesMax = Math.floor(Math.min(bytesMax, REPLY_OUTPUT_SHARE * share));
   }
 
-  /** While this is false, `admit` allows every read. */
+  /** While this is false, there is room for any read, and no reply needs to be estimated. */
   get isScarce(): boolean {
-    return this.bytes >= this.bytesMax || this.waiting.length > 0;
+    return this.bytes >= this.bytesMax / 2 || this.waiting.size > 0;
   }
 
   /** What output that cannot wait may still take without closing a connection. */
@@ -107,189 +72,166 @@ export class ReplyMemory implements Flushable {
     return 2 * this.bytesMax - this.bytes;
   }
 
-  /**
-   * Whether a read may run that is expected to bring the connection's output to `bytes`. If not,
-   * `resumeReads` is called when it may.
-   */
+  /** Whether a read may start that adds `bytes`. If not, `resumeReads` is called when it may. */
   admit(account: ReplyAccount, bytes: number): boolean {
-    if (this.mayStart(account, bytes)) {
-      this.stopWaiting(account);
-      return true;
-    }
-    if (account.wantedBytes === null) this.waiting.push(account);
+    if ((this.waiting.size === 0 || this.served === account) && this.hasRoom(bytes)) return true;
     account.wantedBytes = bytes;
+    account.waitingSinceMs ??= this.clock.monotonicMs();
+    this.waiting.add(account);
     this.schedule();
     return false;
   }
 
-  /**
-   * Whether a write may follow reads that are expected to bring the connection's output to `bytes`,
-   * of which `addedBytes` are not promised yet.
-   */
-  mayPromise(account: ReplyAccount, bytes: number, addedBytes: number): boolean {
-    if (bytes <= OUTPUT_ALLOWANCE_BYTES) return true;
-    if (!this.mayStart(account, bytes)) {
-      this.schedule();
-      return false;
-    }
-    const fits = this.promisedBytes + addedBytes <= this.bytesMax / 2;
-    return fits && bytes <= CLIENT_OUTPUT_BYTES_MAX / 2;
+  /** Whether a write may follow reads whose replies are expected to take `bytes` more. */
+  mayPromise(bytes: number): boolean {
+    return !this.isScarce && this.promisedBytes + bytes <= this.bytesMax / 2;
   }
 
-  /**
-   * Enforces the invariant after a frame that has been counted. It has `copiedBytes` of its own,
-   * and was admitted with `plannedBytes`.
-   */
-  enforce(account: ReplyAccount, copiedBytes: number, plannedBytes: number): void {
-    const frameBytes = copiedBytes + this.newSharedBytes;
-    this.newSharedBytes = 0;
-    if (this.bytes - frameBytes < this.bytesMax) this.largestBytes = 0;
-    this.largestBytes = Math.max(this.largestBytes, frameBytes);
-    if (frameBytes > plannedBytes) {
-      account.unplannedBytes += frameBytes - plannedBytes;
-      account.hasOutgrown ||= plannedBytes > 0;
-    }
+  /** The znode changes faster than its readers take it, so one more version would be charged. */
+  hasOrphanOf(row: Row): boolean {
+    for (const one of this.orphans.values()) if (one === row) return true;
+    return false;
+  }
+
+  /** Enforces the invariant after a frame of `frameBytes` that has been counted. */
+  enforce(account: ReplyAccount, frameBytes: number): void {
+    if (frameBytes > account.largestBytes) this.knownLargestBytes = null;
+    account.largestBytes = Math.max(account.largestBytes, frameBytes);
     if (account.copiedBytes > CLIENT_OUTPUT_BYTES_MAX) this.drop(account);
-    while (this.spareBytes + this.largestBytes < 0) {
-      if (this.dropStalled(OUTPUT_SHORT_STALL_MS)) continue;
-      this.drop(most(this.holding, (one) => one.unplannedBytes));
-    }
+    this.keepInvariant();
   }
 
-  /** The connection now has buffers of `copiedBytes`, and refers to bodies of `sharedBytes`. */
+  /** The connection now has buffers of `copiedBytes`, and refers to values of `sharedBytes`. */
   count(account: ReplyAccount, copiedBytes: number, sharedBytes: number): void {
     const countedBytes = Math.max(copiedBytes - OUTPUT_ALLOWANCE_BYTES, 0);
-    this.add(account.copiedBytes, -1);
-    this.add(countedBytes, 1);
+    this.bytes += countedBytes - account.copiedBytes;
     account.copiedBytes = countedBytes;
-    account.unplannedBytes = Math.min(account.unplannedBytes, copiedBytes + sharedBytes);
-    if (countedBytes > 0 || sharedBytes > 0) {
-      this.holding.add(account);
-      if (account.blockedChecks !== null) this.watchStalls();
-    } else if (this.holding.delete(account)) {
-      account.unplannedBytes = 0;
-      account.hasOutgrown = false;
-      if (this.holding.size === 0) this.stopWatchingStalls();
+    account.unplannedBytes = Math.min(account.unplannedBytes, countedBytes);
+    account.hasOutgrown &&= countedBytes > 0;
+    if (account.largestBytes > copiedBytes + sharedBytes) {
+      account.largestBytes = copiedBytes + sharedBytes;
+      this.knownLargestBytes = null;
     }
-    if (this.waiting.length > 0 && this.hasRoom(0)) this.schedule();
+    if (countedBytes > 0 || sharedBytes > 0 || account.wait === 'socket') {
+      this.holding.add(account);
+      if (account.idleChecks !== null) this.watchProgress();
+    } else if (this.holding.delete(account) && this.holding.size === 0) {
+      this.cancelCheck?.();
+      this.cancelCheck = null;
+    }
+    if (this.waiting.size > 0) this.schedule();
   }
 
-  /** One more unsent reply refers to `body`. */
-  retain(body: Uint8Array): void {
-    const replies = this.bodies.get(body) ?? 0;
-    this.bodies.set(body, replies + 1);
+  /** One more unsent reply refers to `value`, which comes from the znode in `row`. */
+  retain(account: ReplyAccount, value: SharedValue, row: Row): void {
+    account.values.push(value);
+    const replies = this.values.get(value) ?? 0;
+    this.values.set(value, replies + 1);
     if (replies > 0) return;
-    this.add(body.length, 1);
-    this.newSharedBytes += body.length;
+    // This runs in the middle of a write, so connections are closed at the end of the turn.
+    value.onOrphaned = () => {
+      this.orphans.set(value, row);
+      this.bytes += value.bytes.length;
+      if (this.spareBytes < 0) this.schedule();
+    };
+    if (value.isOrphaned) value.onOrphaned();
   }
 
   /** Call `count` afterwards. */
-  release(body: Uint8Array): void {
-    const replies = (this.bodies.get(body) as number) - 1;
+  release(account: ReplyAccount, value: SharedValue): void {
+    account.values.splice(account.values.indexOf(value), 1);
+    const replies = (this.values.get(value) as number) - 1;
     if (replies > 0) {
-      this.bodies.set(body, replies);
+      this.values.set(value, replies);
       return;
     }
-    this.bodies.delete(body);
-    this.add(body.length, -1);
+    this.values.delete(value);
+    value.onOrphaned = null;
+    if (this.orphans.delete(value)) this.bytes -= value.bytes.length;
   }
 
   stopWaiting(account: ReplyAccount): void {
-    if (account.wantedBytes === null) return;
-    account.wantedBytes = null;
-    this.waiting.splice(this.waiting.indexOf(account), 1);
+    this.waiting.delete(account);
   }
 
-  /** Someone has been refused: frees what stalled clients hold, and serves those who wait. */
+  /** Frees what stalled clients hold if it is needed, and serves the reads that wait. */
   flush(): void {
     this.isScheduled = false;
-    while (this.bytes >= this.waitersBytesMax && this.dropStalled(this.stallMs)) {
-      if (this.waiting.length > 1)
-        this.waryUntilMs = this.clock.monotonicMs() + 2 * OUTPUT_SHORT_STALL_MS;
-    }
-    for (let next = this.nextToServe(); next !== undefined; next = this.nextToServe()) {
-      this.stopWaiting(next);
+    this.keepInvariant();
+    const nowMs = this.clock.monotonicMs();
+    while (this.waiting.size > 0) {
+      const next = most(this.waiting, (one) => one.priority(nowMs));
+      while (!this.hasRoom(next.wantedBytes)) if (!this.dropStalled()) return;
+      this.waiting.delete(next);
       this.served = next;
       next.holder.resumeReads();
       this.served = null;
     }
   }
 
-  private mayStart(account: ReplyAccount, bytes: number): boolean {
-    if (bytes <= OUTPUT_ALLOWANCE_BYTES || this.hasOrdinaryRoom(bytes)) return true;
-    if (this.served === account) return this.bytes < this.waitersBytesMax;
-    const mayPass = this.waiting.length === 0 || (account.wantedBytes === null && this.isWary);
-    return mayPass && this.bytes < this.bytesMax;
-  }
-
-  private get isWary(): boolean {
-    return this.waiting.length > 0 && this.clock.monotonicMs() < this.waryUntilMs;
-  }
-
-  private get stallMs(): number {
-    return this.isWary ? OUTPUT_SHORT_STALL_MS : OUTPUT_STALL_MS;
-  }
-
-  /** While stalled clients keep turning up, half of the memory stays free for new requests. */
-  private get waitersBytesMax(): number {
-    return this.isWary ? this.bytesMax / 2 : this.bytesMax;
-  }
-
+  /**
+   * As in the invariant, the largest reply is not counted, which may be the new one. A reply leaves
+   * room for smaller ones, because on a slow link it can keep its memory for minutes.
+   */
   private hasRoom(bytes: number): boolean {
-    return this.bytes < this.waitersBytesMax || this.hasOrdinaryRoom(bytes);
+    const othersBytes = this.bytes + bytes - Math.max(this.largestBytes(), bytes);
+    return othersBytes + Math.min(bytes, this.bytesMax / 4) <= this.bytesMax;
   }
 
-  /** Very large replies on slow links can fill the memory for minutes. Smaller ones pass them. */
-  private hasOrdinaryRoom(bytes: number): boolean {
-    return bytes <= ORDINARY_BYTES_MAX && this.ordinaryBytes < this.bytesMax / 4;
+  private largestBytes(): number {
+    if (this.holding.size === 0) return 0;
+    this.knownLargestBytes ??= most(this.holding, (one) => one.largestBytes).largestBytes;
+    return this.knownLargestBytes;
+  }
+
+  private keepInvariant(): void {
+    while (this.spareBytes < 0 && this.spareBytes + this.largestBytes() < 0) {
+      if (this.dropStalled()) continue;
+      this.drop(most(this.holding, (one) => one.unplannedBytes + this.orphanedBytesOf(one)));
+    }
   }
 
   /**
-   * The oldest and the newest take turns. A stalled client shows only once it has its reply, so a
-   * crowd of them would delay every later read if the oldest always went first.
+   * Its share of the orphans. An orphan is freed only with its last reader, and the shares of the
+   * others grow with each one that is closed, so they are the next.
    */
-  private nextToServe(): ReplyAccount | undefined {
-    if (!this.hasRoom(0)) return undefined;
-    const fits = ({ wantedBytes }: ReplyAccount): boolean => this.hasRoom(wantedBytes as number);
-    const next = this.isNewestNext ? this.waiting.findLast(fits) : this.waiting.find(fits);
-    if (next !== undefined) this.isNewestNext = !this.isNewestNext;
-    return next;
+  private orphanedBytesOf({ values }: ReplyAccount): number {
+    let bytes = 0;
+    for (const value of values)
+      if (value.isOrphaned) bytes += value.bytes.length / (this.values.get(value) as number);
+    return bytes;
   }
 
-  private add(bytes: number, sign: 1 | -1): void {
-    this.bytes += sign * bytes;
-    if (bytes <= ORDINARY_BYTES_MAX) this.ordinaryBytes += sign * bytes;
-  }
-
-  /** Closes the connection that has been stalled for longest, if that is over `stallMs`. */
-  private dropStalled(stallMs: number): boolean {
+  /** Closes the connection that has been stalled for longest, among those that add memory. */
+  private dropStalled(): boolean {
     if (this.holding.size === 0) return false;
-    const account = most(this.holding, ({ blockedChecks }) => blockedChecks ?? 0);
-    if ((account.blockedChecks ?? 0) * STALL_CHECK_MS <= stallMs) return false;
-    account.holder.dropForMemory('unread');
+    const stalledMsOf = (one: ReplyAccount): number => {
+      const idleMs = (one.idleChecks ?? 0) * PROGRESS_CHECK_MS;
+      return idleMs > OUTPUT_STALL_MS && one.copiedBytes + this.orphanedBytesOf(one) > 0
+        ? idleMs
+        : 0;
+    };
+    const account = most(this.holding, stalledMsOf);
+    if (stalledMsOf(account) === 0) return false;
+    account.holder.dropForMemory('stalled');
     return true;
   }
 
   private drop(account: ReplyAccount): void {
-    account.holder.dropForMemory(account.hasOutgrown ? 'outgrown' : 'unread');
+    account.holder.dropForMemory(account.hasOutgrown ? 'outgrown' : 'behind');
     if (CHECKS) check(!this.holding.has(account), 'a dropped connection holds no memory');
   }
 
-  private watchStalls(): void {
-    this.cancelCheck ??= this.clock.after(STALL_CHECK_MS, () => {
+  private watchProgress(): void {
+    this.cancelCheck ??= this.clock.after(PROGRESS_CHECK_MS, () => {
       this.cancelCheck = null;
       for (const account of this.holding) {
-        if (account.blockedChecks === null) continue;
-        account.blockedChecks++;
-        this.watchStalls();
+        if (account.idleChecks === null) continue;
+        account.idleChecks = account.holder.checkProgress() ? 0 : account.idleChecks + 1;
+        this.watchProgress();
       }
-      if (this.waiting.length > 0) this.schedule();
+      if (this.waiting.size > 0) this.schedule();
     });
-  }
-
-  private stopWatchingStalls(): void {
-    this.cancelCheck?.();
-    this.cancelCheck = null;
   }
 
   private schedule(): void {
@@ -305,7 +247,12 @@ function most(
   scoreOf: (account: ReplyAccount) => number,
 ): ReplyAccount {
   let best: ReplyAccount | undefined;
-  for (const account of accounts)
-    if (best === undefined || scoreOf(account) > scoreOf(best)) best = account;
+  let bestScore = Number.NEGATIVE_INFINITY;
+  for (const account of accounts) {
+    const score = scoreOf(account);
+    if (score <= bestScore) continue;
+    best = account;
+    bestScore = score;
+  }
   return best as ReplyAccount;
 }

@@ -19,21 +19,32 @@ import { logFixedLimit } from '../limits/fixed-limits.ts';
 import { TrafficStats } from '../monitoring/stats.ts';
 import type { Services } from '../services.ts';
 import type { OutputQueue } from './output.ts';
-import type { DropCause } from './reply-memory.ts';
+import type { DropCause } from './reply-account.ts';
 import type { Sender } from './send-queue.ts';
 
 const GUARD_REFUSED =
   'guard refused: too many guards; run fewer commands at a time, or release the abandoned guards that "quoll status" lists';
 /** Bytes of length, xid, zxid and err ahead of a reply's body. */
 const REPLY_HEADER_BYTES = 20;
-const SLOW =
-  'connection closed: output buffer limit exceeded because the client is not reading its replies; fix the client if it stalls, or else add memory and raise quoll.maxUnreadBytes if it is set';
-const WRITE_FOLLOWS =
-  'connection closed: output buffer limit exceeded by replies to reads that a write follows; their values may have grown while they waited, so send the write after the replies, or add memory and raise quoll.maxUnreadBytes if it is set';
+/** For each cause of a drop: the log message, and the reason of the close. */
+const DROPS: Record<DropCause, readonly [string, string]> = {
+  stalled: [
+    'connection closed: output buffer limit exceeded because the client is not reading its replies; fix the client if it stalls, or else add memory and raise quoll.maxUnreadBytes if it is set',
+    'the client did not read its replies',
+  ],
+  outgrown: [
+    'connection closed: output buffer limit exceeded by replies to reads that a write follows; their values may have grown while they waited, so send the write after the replies, or add memory and raise quoll.maxUnreadBytes if it is set',
+    'its replies were too large',
+  ],
+  behind: [
+    'connection closed: output buffer limit exceeded by unsent events, or by unsent values that have since been replaced; add memory and raise quoll.maxUnreadBytes if it is set',
+    'its unsent output took too much memory',
+  ],
+};
 /** A frame's length excludes the length field. */
 const LENGTH_BYTES = 4;
 /** A shorter list is copied faster than it is passed to `writev`. */
-const SHARED_BYTES_MIN = 16_384;
+export const SHARED_BYTES_MIN = 16_384;
 /** What change streams may buffer for a connection when the server has much unread output. */
 const SCARCE_PAGE_BYTES = 16_384;
 
@@ -130,7 +141,7 @@ export class ReplyWriter implements BodyWriter {
     const { tree } = this.owner.context.state;
     const value = tree.sharedData(row);
     if (value === null) tree.writeData(row, out);
-    else this.share(value);
+    else this.share(value, row);
   }
 
   writeChildren(row: Row, out: Writer): void {
@@ -146,7 +157,7 @@ export class ReplyWriter implements BodyWriter {
     if (names.bytes.length < SHARED_BYTES_MIN) out.raw(names.bytes);
     else {
       names.readers++;
-      this.share(names);
+      this.share(names, row);
     }
   }
 
@@ -250,8 +261,7 @@ export class ReplyWriter implements BodyWriter {
   /** Change streams stay below the output at which the connection's requests would pause. */
   askForRoom(): number {
     if (this.owner.lacksEvents()) return 0;
-    const { replyMemory } = this.owner.context;
-    const isScarce = replyMemory.bytes > replyMemory.bytesMax / 2;
+    const { isScarce } = this.owner.context.replyMemory;
     return (isScarce ? SCARCE_PAGE_BYTES : OUTPUT_HIGH_WATER_BYTES / 2) - this.output.bytes;
   }
 
@@ -283,8 +293,8 @@ export class ReplyWriter implements BodyWriter {
   }
 
   /** A shared body cannot be taken back, so its reply must succeed. */
-  private share(value: SharedValue): void {
-    this.output.share(value.bytes, value);
+  private share(value: SharedValue, row: Row): void {
+    this.output.share(value, row);
     this.sharedBytes += value.bytes.length;
   }
 
@@ -371,19 +381,16 @@ export class ReplyWriter implements BodyWriter {
     this.traffic.packetsSent++;
     this.owner.context.traffic.packetsSent++;
     if (this.sharedBytes === 0 && this.output.bytes <= OUTPUT_ALLOWANCE_BYTES) return;
-    this.output.count();
     const plannedBytes = kind === 'reads' ? this.plannedBytes : 0;
-    this.owner.context.replyMemory.enforce(this.output.account, end - this.replyAt, plannedBytes);
+    this.output.countFrame(end - this.replyAt, this.sharedBytes, plannedBytes);
   }
 
   /** Logs that the connection is closed for its output, and returns the reason of the close. */
   reportDrop(cause: DropCause): string {
     const { context, remoteAddress } = this.owner;
-    const isOutgrown = cause === 'outgrown';
+    const [message, reason] = DROPS[cause];
     context.counters.slowConsumersDropped++;
-    context.rejectionLog.log(isOutgrown ? WRITE_FOLLOWS : SLOW, remoteAddress, {
-      unreadBytes: this.output.bytes,
-    });
-    return isOutgrown ? 'its replies were too large' : 'the client did not read its replies';
+    context.rejectionLog.log(message, remoteAddress, { unreadBytes: this.output.bytes });
+    return reason;
   }
 }

@@ -60,10 +60,11 @@ const DETAILS: Readonly<Record<LimitName, ProblemDetails>> = {
   'large-reads': { causes: 'ClickHouse clients read many znodes in each request.' },
   'unread-output': {
     causes:
-      'A client has stalled, and is not reading its replies or events. Or it has sent reads and then a write, and the values have grown while the reads waited, most often on a follower that lags.',
+      'A client has stalled, or reads more slowly than its events arrive. Or many large values were replaced while they were being sent. Or a client has sent reads and then a write, and the values have grown while the reads waited, most often on a follower that lags.',
     logs: [
       'connection closed: output buffer limit exceeded by replies to reads that a write follows',
       'connection closed: output buffer limit exceeded because the client is not reading its replies',
+      'connection closed: output buffer limit exceeded by unsent events, or by unsent values that have since been replaced',
     ],
   },
   'http-requests': {

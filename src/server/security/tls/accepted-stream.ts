@@ -5,6 +5,7 @@ import { errorOf } from '../../../common/base/error-of.ts';
 import type { Clock } from '../../../common/io/clock.ts';
 import type { PeerCredentials, Stream, StreamHandler } from '../../../common/io/network.ts';
 import { readOpenSocket } from '../../../common/io/node/sockets/open-socket.ts';
+import { queuedBytesOf } from '../../../common/io/node/sockets/queued-bytes.ts';
 import { SocketStream } from '../../../common/io/node/sockets/socket-stream.ts';
 import { DECODE_ERROR_ALERT, EMPTY_CLIENT_HELLO } from '../../../common/io/tls-probe.ts';
 import type { TlsConfig } from './config.ts';
@@ -90,6 +91,10 @@ export class AcceptedStream implements Stream {
     if (this.stream !== null) return this.stream.write(bytes);
     this.destroy();
     return true;
+  }
+
+  queuedBytes(): number {
+    return queuedBytesOf(this.tcpSocket);
   }
 
   pause(): void {

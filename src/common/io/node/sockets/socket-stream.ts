@@ -8,6 +8,8 @@ export type WriteNow = (bytes: Uint8Array | readonly Uint8Array[]) => number;
 export class SocketStream implements Stream {
   readonly remoteAddress: string;
   readonly remotePort: number;
+  /** Set by the server's listener, so that the client's bundle needs no native library. */
+  declare queuedBytes?: () => number;
   private readonly socket: Socket;
   private handler: StreamHandler | null = null;
   private waiting = false;

@@ -35,6 +35,8 @@ export class ChannelStream implements Stream, ChannelUser {
   readonly remoteAddress: string;
   readonly remotePort: number;
   credentials: PeerCredentials | undefined = undefined;
+  /** On the main thread: asks the kernel about the I/O thread's socket. */
+  declare queuedBytes?: () => number;
   isDue = false;
   unsentHeader: Uint8Array | null = null;
   private readonly channel: ThreadChannel<ChannelStream>;

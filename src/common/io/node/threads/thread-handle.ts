@@ -1,6 +1,7 @@
 import { closeSync } from 'node:fs';
 import type { Stream, StreamHandler } from '../../network.ts';
 import { realTime } from '../real-time.ts';
+import { kernelQueueBytes } from '../sockets/queued-bytes.ts';
 import { startThread, type Thread } from '../thread.ts';
 import { allocateChannel, type ChannelMemory, ThreadChannel } from './channel.ts';
 import { ChannelStream, decodeHeader, Kind } from './channel-stream.ts';
@@ -70,6 +71,7 @@ export class ThreadHandle {
     do this.lastId = (this.lastId + 1) & ID_MASK;
     while (this.channel.users.has(this.lastId));
     const stream = new ChannelStream(this.channel, this.lastId, remoteAddress, remotePort);
+    stream.queuedBytes = () => kernelQueueBytes(descriptor);
     const handler = this.hasExited ? null : accept(stream);
     if (handler === null) {
       closeSync(descriptor);
