@@ -73,7 +73,12 @@ function limitLink(mbit) {
 /** Resolves to false if the server has closed the connection. */
 async function read(client, batches) {
   try {
-    for (const batch of batches) await Promise.all(batch.map((one) => client.call(...one)));
+    for (const batch of batches) {
+      client.socket.cork();
+      const replies = batch.map((one) => client.call(...one));
+      client.socket.uncork();
+      await Promise.all(replies);
+    }
     return true;
   } catch {
     return false;
