@@ -184,8 +184,8 @@ export class OutputQueue {
   }
 
   /**
-   * The socket is full, and the next batch is ready. Earlier output does not count, so that a steady
-   * flow of events cannot keep the reads from running.
+   * The socket is full, and the next batch is ready. Earlier output does not count, so that a
+   * steady flow of events cannot keep the reads from running.
    */
   private get isBackedUp(): boolean {
     return this.partBytes > 0 && this.gathering.length > OUTPUT_ALLOWANCE_BYTES;

@@ -8,7 +8,8 @@
 // - A read that a write follows cannot wait, so that write is submitted only if the expected reply
 //   can be promised. All promises together take at most half of the limit.
 // - Those two rules keep output below twice the limit, unless it comes unasked: events, the results
-//   of writes, orphans, and replies that are larger than expected. For those, connections are closed.
+//   of writes, orphans, and replies that are larger than expected. For those, connections are
+//   closed.
 //
 // Clients that do not read would keep the room for good, so they are closed when others need it.
 import { CHECKS, check } from '../../../common/base/check.ts';
