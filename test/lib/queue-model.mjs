@@ -122,6 +122,7 @@ export async function checkOrder(world, path, { steps, expiries }) {
     else if (roll < 50) await take(consumer);
     else await finish();
   }
+  for (const { claim } of items) await claim?.job.release();
   await zk.sync(path);
   equal(await new PriorityQueue(zk, path, json()).size(), items.length);
   return counts;
