@@ -26,7 +26,7 @@ const CACHES = [
  * Released behaviour of the recipes. A local copy warns once if it is read while it does not follow
  * the server. Once `isHeld` has been false, it stays false and the signal has fired.
  */
-const RELEASED = ['Cluster.leader', 'LiveMap.readable', 'SessionGuard.isSafe'];
+const RELEASED = ['Cluster.leader', 'LiveMap.readable', 'SessionGuard.isSafe', 'SessionGuard.loss'];
 
 // biome-ignore lint/suspicious/noExplicitAny: an ESTree node of any type
 type Node = any;
