@@ -20,10 +20,8 @@ const { values: options } = parseArgs({
     rounds: { type: 'string', default: '3' },
   },
 });
-const builds = [
-  { binary: buildRelease().binary, plain: [], exact: ['--exact'], rounds: [] },
-  { binary: quollBinary, plain: ['--plain'], exact: [], rounds: [] },
-];
+const builds = [buildRelease().binary, quollBinary].map((binary) => ({ binary, rounds: [] }));
+const FORMATS = { plain: ['--plain'], exact: [] };
 
 async function fill(zk) {
   await zk.create('/app');
@@ -50,7 +48,7 @@ async function measure(build, zk, server, directory) {
   await fill(zk);
   const until = `0x${zk.lastZxid.toString(16)}`;
   for (const format of ['plain', 'exact']) {
-    await run(`dump, ${format}`, 'dump', '/app', format, ...build[format]);
+    await run(`dump, ${format}`, 'dump', '/app', format, ...FORMATS[format]);
     const text = readFileSync(join(directory, format), 'utf8');
     results[`dump, ${format}`].output = text.replace(/time": \d+/g, '');
     await run(`diff with a dump, ${format}`, 'diff', format, '/app');

@@ -86,7 +86,7 @@ async function copy(znodes = 200_000) {
   record('copy', 'ms', { quoll: exact.ms });
   const text = ({ ms, cpuMs }) => `${seconds(ms)} (the command's CPU: ${seconds(cpuMs)})`;
   console.log(`copy of ${znodes} znodes: exact ${text(exact)}`);
-  console.log(`  a plain copy by the previous release: ${text(plain)}`);
+  console.log(`  a copy without times by the previous release: ${text(plain)}`);
   console.log(`  ratio ${(exact.ms / plain.ms).toFixed(2)} (goal: at most 1)`);
   await server.stop();
 }

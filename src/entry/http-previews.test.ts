@@ -46,6 +46,14 @@ it.each([
   expect(await transfer(name, { plan: again.plan })).toMatchObject({ status: 200, json: again });
 });
 
+it('is refused if a missing ancestor would get another ACL than in the dry run', async () => {
+  const { zk, transfer } = await start();
+  const { plan, warnings } = (await transfer('move', { to: '/pub/db', dryRun: true })).json;
+  expect(warnings).toEqual([expect.stringContaining('with the ACL world:anyone:cdrwa: /pub')]);
+  await zk.setACL('/from', OWNER);
+  expect((await transfer('move', { to: '/pub/db', plan })).status).toBe(409);
+});
+
 it('copies data that has changed in the source since the dry run', async () => {
   const { zk, transfer } = await start();
   const { plan } = (await transfer('copy', { dryRun: true })).json;
@@ -59,8 +67,8 @@ it('reports the znodes that become readable by everyone, and holds an ACL change
   await zk.setACL('/from/differs', OWNER);
   const post = async (route, body) => (await admin.send('POST', `subtree/${route}`, body)).json;
   const copy = { to: '/new', dryRun: true };
-  expect((await post('copy?path=/from', copy)).madePublic.paths).toEqual(['/new']);
-  expect((await post('copy?path=/from', { ...copy, acl: false })).madePublic.count).toBe(2);
+  expect((await post('copy?path=/from', copy)).madePublic.paths).toEqual([]);
+  expect((await post('copy?path=/from', { ...copy, acl: false })).madePublic.count).toBe(1);
   expect((await post('import?path=/new&dryRun=true', dump)).madePublic.count).toBe(2);
   const grant = { mode: 'add', acl: WORLD };
   const { madePublic, plan } = await post('acl?path=/from', { ...grant, dryRun: true });

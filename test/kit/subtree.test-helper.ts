@@ -46,13 +46,17 @@ export function raise(zk: Client, path: string, counter: number): Promise<void> 
   return treeOf(zk).commit([{ kind: 'raise', path, exact: { counter } }]);
 }
 
-/** All that an exact copy keeps, by relative path. A TTL znode has a new mtime. */
-export async function exactly(zk: Client, root: string): Promise<Record<string, unknown>> {
+/** All that an exact copy keeps, by relative path. TTL znodes and replaced values get a new mtime. */
+export async function exactly(
+  zk: Client,
+  root: string,
+  withMtime = true,
+): Promise<Record<string, unknown>> {
   const { znodes } = await readSubtree(treeOf(zk), root);
   return Object.fromEntries(
     znodes.flatMap(({ path, data, acl, lifetime, counter, stat, isEphemeral }) => {
       const { version, aversion, ctime } = stat;
-      const mtime = lifetime !== undefined && 'ttlMs' in lifetime ? 0 : stat.mtime;
+      const mtime = !withMtime || (lifetime !== undefined && 'ttlMs' in lifetime) ? 0 : stat.mtime;
       const kept = {
         data: data && Buffer.from(data).toString(),
         acl,

@@ -75,7 +75,7 @@ async function expectLargeValue(id) {
 
 async function expectStats(id) {
   await withClient(id, (zk) => zk.sync('/'));
-  const dump = JSON.parse(await quoll(['dump', '/max', '--exact', ...at(id)]));
+  const dump = JSON.parse(await quoll(['dump', '/max', ...at(id)]));
   // A load starts the lifetime of a TTL znode again.
   const comparable = (znode) => (znode.ttlMs ? { ...znode, mtime: TIME_MS_MAX } : znode);
   assert.deepEqual(dump.znodes.map(comparable), znodes);
@@ -99,7 +99,7 @@ async function start() {
   await quoll(['restore', backup, '--above', `${LATE_ZXID}`, '--into', dataOf(VOTER)]);
   await ensemble.startAll([VOTER, OBSERVER, JOINED]);
   const input = JSON.stringify({ format: 'quoll-subtree', version: 2, root: '/max', znodes });
-  await quoll(['load', '-', ...at(OBSERVER)], { input });
+  await quoll(['load', '-', '--exact', ...at(OBSERVER)], { input });
 }
 
 const checks = {

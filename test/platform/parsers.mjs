@@ -100,10 +100,10 @@ const cases = {
   },
   async dumps() {
     const load = (content) => online('load', fileOf('dump.json', content));
-    await refuses(load('['.repeat(16 * MIB)), /levels of JSON/);
-    await refuses(load(`[${'{},'.repeat(8 * MIB)}`), RAISE_HEAP);
+    await refuses(load(`{"a":${'['.repeat(16 * MIB)}`), /levels of JSON/);
+    await refuses(load(`{"a":[${'{},'.repeat(8 * MIB)}`), RAISE_HEAP);
     await refuses(load(Buffer.alloc(100 * MIB, ' ')), RAISE_HEAP);
-    await refuses(load(`${'\r'.repeat(31 * MIB)}{x}`), /invalid JSON in line/);
+    await refuses(load(`${'\r'.repeat(31 * MIB)}{x}`), /line 1: invalid JSON/);
     await refuses(load(Buffer.from(`${'\n'.repeat(15 * MIB)}{x}`, 'utf16le')), /UTF-16/);
     await refuses(load(Buffer.alloc(31 * MIB, 0xe9)), /not UTF-8/);
     await succeeds([...load(dumpOf('/text', 31, { text: `ж${'x'.repeat(1e6)}` })), '--dry-run']);

@@ -221,7 +221,7 @@ describe.each(storedReleases)('release %s', (commit) => {
       const deployment = new Deployment(build.binary, layouts.standalone);
       onTestFinished(() => deployment.dispose());
       const [port] = await deployment.start();
-      const load = ['load', join(recording, 'exact-dump.json'), '--persist-ephemerals'];
+      const load = ['load', join(recording, 'exact-dump.json'), '--persist-ephemerals', '--exact'];
       const connection = ['--server', `127.0.0.1:${port}`, '--auth', SUPER_USER];
       expect(await quoll(build, ...load, ...connection)).toMatchObject({ code: 0 });
       // Zxids and ephemeral owners belong to the ensemble, so a dump does not carry them.

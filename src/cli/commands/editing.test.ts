@@ -1,6 +1,7 @@
 import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { Readable } from 'node:stream';
+import { gzipSync } from 'node:zlib';
 import { afterAll, afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { newDirectory } from '../../../test/kit/running-server.test-helper.ts';
 import { build, contents } from '../../../test/kit/subtree.test-helper.ts';
@@ -36,7 +37,7 @@ afterAll(async () => {
 describe('cp, mv, dump, load and diff', () => {
   it('lists the changes of a dry run, and makes none', async () => {
     expect((await quoll('mv /app /dry -n')).out).toBe(
-      'create /dry\ncreate /dry/a\ncreate /dry/b\ndry run: 3 znodes created, 3 deleted from the source\n3 znodes would become readable by everyone\n',
+      'create /dry\ncreate /dry/a\ncreate /dry/b\ndry run: 3 znodes created, 3 deleted from the source\n',
     );
     expect((await quoll('rm -rn /app')).out).toBe('would delete 3 znodes (0 ephemeral)\n');
     expect([await contents(zk, '/app'), await contents(zk, '/dry')]).toEqual([DATA, {}]);
@@ -112,11 +113,16 @@ describe('cp, mv, dump, load and diff', () => {
     const dump = { format: 'quoll-subtree', version: 1, root: '/large', znodes };
     const json = JSON.stringify(dump, null, 2).replaceAll('\n', '\r\n');
     writeFileSync(file, json, 'latin1');
-    const refusal = 'large.json: the file is not UTF-8; save it as UTF-8';
+    const refusal = 'large.json: line 8: the file is not UTF-8; save it as UTF-8';
     expect(await quoll(`load ${file}`)).toMatchObject(failure(2, refusal));
     writeFileSync(file, `\ufeff${json}`);
     expect(await quoll(`load ${file}`)).toMatchObject({ code: 0, out: '4 znodes created\n' });
     expect(await text('/large/c')).toBe(value);
+  });
+
+  it('says that a dump is compressed', async () => {
+    const packed = gzipSync((await quoll('dump /app')).out);
+    expect(await quoll('load - /bad', packed)).toMatchObject(failure(2, 'is compressed'));
   });
 
   it('writes nothing from a dump that is cut off or has a plain password', async () => {

@@ -20,9 +20,9 @@ a host, or else to the first. To log in to two ensembles, give the first its own
 like, and the second with the prefix --to-, such as --to-auth or --to-tls-ca.`;
 
 const COPIED = `
-Copies keep data, ACLs, sequence counters and versions. With --exact they also keep times, and the
-kind of containers and TTL znodes. What the destination cannot keep is reported first. If a source
-on ZooKeeper changes while it is read, the copy is written, and the exit code is 1.
+A copy keeps data, ACLs, versions, sequence counters, and the kind of containers and TTL znodes.
+What the destination cannot keep is listed first; a lost counter or TTL needs --plain or --force.
+If a source on ZooKeeper changes while it is read, the copy is written, and the exit code is 1.
 
 --follow copies exactly, and then keeps the destination current, deletions included. On Ctrl-C or
 SIGTERM it waits until the source has no ephemeral znodes, compares both sides, and exits with 0
@@ -87,6 +87,9 @@ function addWriteOptions(command: Command): Command {
 
 function addCopyOptions(command: Command): Command {
   return addWriteOptions(command)
+    .addOption(new Option('--plain', 'keep only data and ACLs').conflicts('exact'))
+    .option('--exact', 'give new znodes the times of their source')
+    .option('--force', 'accept a lost sequence counter or TTL, and the writes that raise counters')
     .option('--skip-existing', 'like --merge, and keep the znodes that differ')
     .option(
       '--persist-ephemerals',
@@ -97,10 +100,10 @@ function addCopyOptions(command: Command): Command {
 function registerTransfers(program: Command, context: CommandContext): void {
   const cpCommand = addCopyOptions(program.command('cp <source> <destination>'))
     .description('copy a subtree, also between ensembles')
-    .option('--exact', 'also keep times, containers and TTLs')
     .addOption(
       new Option('--follow', 'keep the copy current until a signal').conflicts([
         'merge',
+        'plain',
         'skipExisting',
         'persistEphemerals',
       ]),
@@ -125,7 +128,7 @@ function registerTransfers(program: Command, context: CommandContext): void {
     .option('--leave-ephemerals', 'leave ephemeral znodes and their ancestors, instead of failing')
     .option(
       '--force',
-      'move even if a sequence counter stays too low, or a quota or policy entry cannot follow',
+      'accept a lost sequence counter, TTL, quota or policy entry, and the writes that raise counters',
     )
     .addHelpText(
       'after',
@@ -144,11 +147,7 @@ function registerDumps(program: Command, context: CommandContext): void {
   const dumpCommand = withSelection('dump <path> [file]')
     .description('write a subtree with its ACLs to a JSON file or standard output')
     .option('--plain', 'leave out counters, versions, times and kinds; for version control')
-    .addOption(
-      new Option('--exact', 'warn if the source does not reveal containers and TTLs').conflicts(
-        'plain',
-      ),
-    )
+    .addOption(new Option('--exact', 'include them, which is the default').conflicts('plain'))
     .addHelpText(
       'after',
       `\nIf a source on ZooKeeper changes while it is read, the dump is written, and the exit code is 1.\n${examples('quoll dump /app app.json', 'quoll dump / | gzip > all.json.gz')}`,
@@ -159,7 +158,7 @@ function registerDumps(program: Command, context: CommandContext): void {
     .description('create the znodes of a dump, at its original path or another')
     .addHelpText(
       'after',
-      `\nThe file - is standard input. --merge is the default, so a load can be repeated.\nCounters, versions, times and kinds are restored, unless the dump was made with --plain.\n${examples('quoll load app.json', 'quoll load app.json /app-test --overwrite')}`,
+      `\nThe file - is standard input. --merge is the default, so a load can be repeated.\nIt keeps what "quoll cp" keeps, unless the dump was made with --plain.\n${examples('quoll load app.json', 'quoll load app.json /app-test --overwrite')}`,
     );
   sessionsAction(loadCommand, context, load);
 

@@ -58,8 +58,7 @@ it('shows what --overwrite deletes in a dry run, and asks on a terminal', async 
   expect([dry.code, dry.out]).toEqual([
     0,
     'create /tenants/config\ndelete /tenants/billing\ndelete /tenants/billing/invoices\n' +
-      'dry run: 1 znode created, 1 unchanged, 2 deleted from the destination\n' +
-      '1 znode would become readable by everyone\n',
+      'dry run: 1 znode created, 1 unchanged, 2 deleted from the destination\n',
   ]);
   const sides = [`${streaming.connectString}/shop`, `${target.connectString}/tenants`];
   const input = Object.assign(Readable.from(['no\n']), { isTTY: true });
@@ -154,7 +153,7 @@ it.each([
   const { code, out, err } = await stop();
   expect([code, out], err).toEqual([0, expect.stringContaining('equals the source')]);
   expect(err).toContain('still have ephemeral znodes');
-  expect(await exactly(there, to)).toEqual(await exactly(zk, '/app'));
+  expect(await exactly(there, to, false)).toEqual(await exactly(zk, '/app', false));
   expect((await there.getQuota(to))?.limits).toEqual({ count: 500 });
   await zk.close();
 });

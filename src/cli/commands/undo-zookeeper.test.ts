@@ -17,7 +17,7 @@ const GOOD = { '': '', '/config': 'good' };
 const GOOD_TIME = new Date(1_700_000_004_500).toISOString();
 
 /** The newest snapshot is named before the good point, but has the bad write that follows it. */
-async function site(hasDigests = true) {
+async function site(hasDigests = true, hasElection = false) {
   const history = new TransactionLogBuilder();
   history.hasDigests = hasDigests;
   const owner = history.openSession();
@@ -25,6 +25,7 @@ async function site(hasDigests = true) {
   history.create('/app/config', 'first');
   const named = history.create('/app/lock', '', { owner });
   const good = history.setData('/app/config', 'good');
+  if (hasElection) history.newEpoch();
   const bad = history.setData('/app/config', 'bad');
   history.create('/app/n-0000000002');
   for (const name of ['/config', '/lock', '/n-0000000002', '']) history.delete(`/app${name}`);
@@ -32,7 +33,7 @@ async function site(hasDigests = true) {
   onTestFinished(() => rmSync(root, { recursive: true }));
   const files = { ...history.files(), [`snapshot.${named.toString(16)}`]: history.snapshot(bad) };
   await writeFiles(new NodeDisk(), `${root}/zk/version-2`, files);
-  return { root, source: `${root}/zk`, good: String(good), end: history.zxid };
+  return { root, source: `${root}/zk`, good: String(good), bad: String(bad), end: history.zxid };
 }
 
 async function serve(directory: string) {
@@ -56,6 +57,15 @@ it("undoes from ZooKeeper's files, and issues no later number again", async () =
   expect(await contents(zk, '/app')).toEqual(GOOD);
   expect((await zk.exists('/app/config'))?.version).toBe(3);
   expect(await zk.create('/app/n-', '', { sequential: true })).toBe('/app/n-0000000003');
+});
+
+it('undoes the first transaction of an epoch, which follows no zxid', async () => {
+  const { root, source, bad } = await site(true, true);
+  await quoll('import', source, '--into', `${root}/data`);
+  const { server, zk } = await serve(root);
+  const from = ['--from', source, '--before', bad];
+  const undone = await quoll('undo', '/app', ...from, '-y', '--server', server);
+  expect([undone.code, await contents(zk, '/app')], undone.err).toEqual([0, GOOD]);
 });
 
 it("restores ZooKeeper's files up to a time", async () => {

@@ -139,11 +139,9 @@ it('says that a TTL znode returns as a persistent one if the server has no TTLs'
   const other = await TestRun.start([]);
   const address = `127.0.0.1:${other.server.port}`;
   await zk.create('/lease', 'x', { ttlMs: 3_600_000 });
-  const { code, out } = await undo('/lease', await now(), ['--yes', '--server', address]);
-  expect([code, out]).toEqual([
-    0,
-    '+ /lease (persistent: its TTL of 3600000 ms needs extendedTypesEnabled=true on the server)\n1 znode changed\n',
-  ]);
+  const { code, out, err } = await undo('/lease', await now(), ['--yes', '--server', address]);
+  expect([code, out]).toEqual([0, '+ /lease\n1 znode changed\n']);
+  expect(err).toContain('1 znode will become persistent: /lease');
   const client = await connect(address);
   expect(await contents(client, '/lease')).toEqual({ '': 'x' });
   await client.close();
@@ -337,7 +335,7 @@ it('refuses a counter that stays too low, unless it is forced', async () => {
   onTestFinished(withholdExactWrites());
   const refused = await undo('/low', to, args);
   expect(refused.code).toBe(1);
-  expect(refused.err).toMatch(/an older Quoll.*raised to 200000.*nothing was written/s);
+  expect(refused.err).toMatch(/an older Quoll.*cannot be raised.*nothing was written/s);
   expect(await undo('/low', to, [...args, '--force'])).toMatchObject({ code: 0 });
   await older.end();
 });
@@ -358,4 +356,17 @@ it.each([
     const result = await runWithStdio([...command, file]);
     expect(result).toMatchObject({ code: 2, err: expect.stringContaining(text) });
   }
+});
+
+it('returns to the state just before a transaction, and prints its commands with --until', async () => {
+  await build(zk, '/before', DATA);
+  await zk.setData('/before/b', 'good');
+  const { mzxid } = await zk.setData('/before/b', 'bad');
+  await zk.deleteRecursive('/before/a');
+  const line = ['undo', '/before', '--from', dataDir, '--before', `${mzxid}`, '--server', server];
+  expect((await runWithStdio([...line, '--until', '1m'])).code).toBe(2);
+  const { code, err } = await runWithStdio([...line, '--yes', '--max-request-bytes', '200']);
+  expect([code, await contents(zk, '/before')]).toEqual([0, { ...DATA, '/b': 'good' }]);
+  expect(err).toContain(`--until 0x${(mzxid - 1).toString(16)}`);
+  expect(err).not.toContain('--before');
 });

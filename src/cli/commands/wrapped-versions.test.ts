@@ -86,7 +86,7 @@ it.each([VERSION_MAX - 2, -4])('cp --follow keeps versions that wrap from %i', a
   for (const listener of process.listeners('SIGTERM'))
     if (!others.includes(listener)) listener('SIGTERM');
   await ended;
-  expect(await exactly(zk, `${root}-copy`)).toEqual(await exactly(zk, root));
+  expect(await exactly(zk, `${root}-copy`, false)).toEqual(await exactly(zk, root, false));
 });
 
 it.each([VERSION_MAX - 2, -4])('a configuration keeps its history from %i on', async (first) => {

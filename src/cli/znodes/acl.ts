@@ -12,7 +12,6 @@ import { printWarning, type Terminal } from '../terminal.ts';
 import { count } from './format.ts';
 import type { ZnodeRun } from './run.ts';
 import { withSteps } from './steps.ts';
-import { printMadePublic } from './write-report.ts';
 
 export interface DigestArguments {
   readonly digestAlg?: string;
@@ -110,5 +109,6 @@ export async function showOrChangeAcl(run: ZnodeRun, args: AclArguments): Promis
   }
   const verb = dryRun ? 'would change' : 'changed';
   output.line(`${verb} ${count(changed.length, 'ACL')}, ${unchanged} unchanged`);
-  if (dryRun) printMadePublic(run, madePublic);
+  if (dryRun && madePublic.length > 0)
+    output.line(`${count(madePublic.length, 'znode')} would become readable by everyone`);
 }

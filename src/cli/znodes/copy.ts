@@ -1,6 +1,4 @@
 import { commandText } from '../../common/base/command-text.ts';
-import { printable } from '../../common/base/printable.ts';
-import { isExactDump } from '../../common/subtree/dump-file.ts';
 import {
   ConcurrentWriteError,
   SubtreeError,
@@ -10,60 +8,43 @@ import { releaseGuards } from '../../common/subtree/guard.ts';
 import { moveSubtree } from '../../common/subtree/move.ts';
 import { somePaths } from '../../common/subtree/paths.ts';
 import type { StepOptions } from '../../common/subtree/phase-runner.ts';
+import type { WriteReport } from '../../common/subtree/report.ts';
 import type { SubtreeLocation } from '../../common/subtree/tree.ts';
-import {
-  copySubtree,
-  type WriteOptions,
-  type WriteReport,
-  writeSubtree,
-} from '../../common/subtree/write.ts';
+import { copySubtree, type WriteOptions, writeSubtree } from '../../common/subtree/write.ts';
 import { CommandError, InvocationError } from '../exit-code.ts';
 import { joinWords } from '../shell/syntax.ts';
 import { readDump } from './dump.ts';
-import { follow } from './follow.ts';
+import { type FollowArguments, follow } from './follow.ts';
 import { count } from './format.ts';
 import { type Run, warner, withoutTrailingSlash } from './run.ts';
 import { type Location, requireLocation } from './sessions.ts';
 import { withSteps } from './steps.ts';
 import { printReport } from './write-report.ts';
 
-export interface CopyArguments {
+export interface CopyArguments extends FollowArguments {
   readonly merge?: boolean;
   readonly skipExisting?: boolean;
-  readonly overwrite?: boolean;
   readonly persistEphemerals?: boolean;
-  readonly leaveEphemerals?: boolean;
-  readonly acl: boolean;
-  readonly dryRun?: boolean;
+  readonly plain?: boolean;
   readonly exact?: boolean;
   readonly follow?: boolean;
-  readonly finishTimeout?: number;
-  readonly yes?: boolean;
-  readonly force?: boolean;
   readonly release?: boolean;
 }
-
-/** Longer than the usual session timeouts, after which a killed client's ephemeral znodes go. */
-const FINISH_TIMEOUT_MS = 60_000;
 
 const ADVICE: Partial<Record<SubtreeErrorCode, string>> = {
   nodeExists:
     'the destination is the new path of the root; use --merge to add to an existing znode',
   conflict: 'compare with quoll diff; --overwrite replaces what differs',
   hasEphemerals: 'stop their clients, or use --leave-ephemerals',
-  lowCounter: 'use --force to accept that',
   lostQuota: 'use --force to move without the quota',
 };
 
 function writeOptions(args: CopyArguments): WriteOptions {
+  const { acl, dryRun, plain, exact, force } = args;
   const merging = args.merge ? 'merge' : 'refuse';
-  return {
-    existing: args.overwrite ? 'overwrite' : args.skipExisting ? 'skip' : merging,
-    ephemerals: args.persistEphemerals ? 'persist' : 'skip',
-    acl: args.acl,
-    dryRun: args.dryRun,
-    exact: args.exact,
-  };
+  const existing = args.overwrite ? 'overwrite' : args.skipExisting ? 'skip' : merging;
+  const ephemerals = args.persistEphemerals ? 'persist' : 'skip';
+  return { existing, ephemerals, acl, dryRun, plain, exact, force };
 }
 
 /** Gives up an interrupted run. */
@@ -80,19 +61,14 @@ export async function release(
 export async function copy(run: Run, args: CopyArguments): Promise<void> {
   if (!args.follow && (args.leaveEphemerals || args.finishTimeout !== undefined))
     throw new InvocationError('--leave-ephemerals and --finish-timeout need --follow');
-  const [source = '', destination = ''] = run.operands;
-  const left = requireLocation(source);
-  const right = requireLocation(destination);
+  const [left, right] = run.operands.map((text) => requireLocation(text)) as [Location, Location];
   if (args.release) return release(run, await run.sessions.place(right, 'destination'));
   const from = await run.sessions.place(
     { ...left, path: withoutTrailingSlash(left.path) },
     'source',
   );
   const to = await run.sessions.place(right, 'destination');
-  if (args.follow) {
-    const finishTimeoutMs = args.finishTimeout ?? FINISH_TIMEOUT_MS;
-    return follow(run, from, to, { ...args, finishTimeoutMs, onNote: warner(run) });
-  }
+  if (args.follow) return follow(run, from, to, { ...args, onNote: warner(run) });
   const { changed } = await transfer(run, args, (steps) =>
     copySubtree(from, to, { ...steps, ...writeOptions(args) }),
   );
@@ -104,20 +80,16 @@ export async function copy(run: Run, args: CopyArguments): Promise<void> {
 }
 
 export async function move(run: Run, args: CopyArguments): Promise<void> {
-  const [source = '', destination = ''] = run.operands;
-  const left = requireLocation(source);
-  const right = requireLocation(destination);
+  const [left, right] = run.operands.map((text) => requireLocation(text)) as [Location, Location];
   if (args.release) return release(run, await run.sessions.place(right, 'destination'));
   const from = await run.sessions.place(left, 'source');
   const to = await run.sessions.place(right, 'destination');
   const { kept, revived } = await transfer(run, args, (steps) =>
     moveSubtree(from, to, {
       ...steps,
+      ...writeOptions(args),
       existing: args.overwrite ? 'overwrite' : args.merge ? 'merge' : 'refuse',
       ephemerals: args.leaveEphemerals ? 'leave' : 'refuse',
-      acl: args.acl,
-      dryRun: args.dryRun,
-      force: args.force,
     }),
   );
   const problems: string[] = [];
@@ -154,10 +126,7 @@ export async function load(run: Run, args: CopyArguments): Promise<void> {
     'source',
   );
   if (args.release) return release(run, to);
-  const options = {
-    ...writeOptions({ ...args, merge: true, exact: isExactDump(dump) }),
-    label: 'load',
-  };
+  const options = { ...writeOptions({ ...args, merge: true }), command: 'load' } as const;
   await transfer(run, args, (steps) => writeSubtree(dump, to, { ...steps, ...options }));
 }
 
@@ -180,21 +149,5 @@ async function transfer<R extends WriteReport>(
   });
   printReport(run, report, dryRun);
   await run.output.flush();
-  printNotes(run, report);
   return report;
-}
-
-function printNotes(run: Run, { skippedEphemerals, counters }: WriteReport): void {
-  const { terminal } = run;
-  const warn = warner(run);
-  if (skippedEphemerals.length > 0) {
-    const amount = count(skippedEphemerals.length, 'ephemeral znode');
-    warn(`${amount} not copied: ${somePaths(skippedEphemerals)}`);
-  }
-  const raised = counters.filter(({ isRaised }) => isRaised).map(({ path }) => path);
-  if (raised.length > 0) {
-    terminal.err(
-      `sequence numbers continue after the copied ones in ${printable(somePaths(raised))}\n`,
-    );
-  }
 }

@@ -41,8 +41,8 @@ export async function printDifferences(
   isBrief: boolean,
 ): Promise<boolean> {
   for (const difference of differences) {
-    const { path, fields, left, right, note } = difference;
-    if (json) output.json({ path, fields, left: znodeJson(left), right: znodeJson(right), note });
+    const { path, fields, left, right } = difference;
+    if (json) output.json({ path, fields, left: znodeJson(left), right: znodeJson(right) });
     else output.line(describe(difference, isBrief).join('\n'));
     if (!(await output.flush())) return false;
     if (slice.shouldPause()) await slice.pause();
@@ -76,9 +76,9 @@ function kindText({ isEphemeral, lifetime }: Znode): string | null {
   return 'mode' in lifetime ? lifetime.mode : `TTL ${lifetime.ttlMs} ms`;
 }
 
-function describe({ path, left, right, fields, note }: Difference, isBrief: boolean): string[] {
+function describe({ path, left, right, fields }: Difference, isBrief: boolean): string[] {
   if (left === null || right === null) {
-    const remark = note ?? kindText((left ?? right) as Znode);
+    const remark = kindText((left ?? right) as Znode);
     return [`${left ? '-' : '+'} ${path}${remark === null ? '' : ` (${remark})`}`];
   }
   const heading = `~ ${path} (${fields.join(', ')})`;

@@ -9,9 +9,9 @@ import {
 } from '../../common/subtree/dump-file.ts';
 import { RAISE_HEAP } from '../../common/subtree/errors.ts';
 import { slice } from '../../common/subtree/pace.ts';
-import { HIDDEN_KINDS } from '../../common/subtree/plan.ts';
 import { type ReadOptions, readSubtree, type Subtree } from '../../common/subtree/read.ts';
-import { isBackupHead } from '../data-files/file-kind.ts';
+import { HIDDEN_KINDS } from '../../common/subtree/report.ts';
+import { isBackupHead, otherKindOf } from '../data-files/file-kind.ts';
 import { CommandError } from '../exit-code.ts';
 import { withCleanup } from '../signals.ts';
 import { printWarning } from '../terminal.ts';
@@ -31,12 +31,15 @@ export function readDump(file: string, { stdin }: Run): Promise<Subtree> {
   const bytes = dumpBytesMax(heapBytes);
   const advice = bytes < DUMP_BYTES_MAX ? `; ${RAISE_HEAP}` : '';
   const problem = `a dump is limited to ${Math.floor(bytes / 2 ** 20)} MiB${advice}`;
-  const limit = { bytes, problem, checkStart: refuseBackup };
+  const limit = { bytes, problem, checkStart: refuseOtherKinds };
   return parseLargeInput(file, stdin, limit, (read) => parseDump(read, heapBytes));
 }
 
-function refuseBackup(first: Buffer): void {
-  if (!isBackupHead(first.toString('latin1', 0, 8))) return;
+function refuseOtherKinds(first: Buffer): void {
+  const head = first.toString('latin1', 0, 512);
+  const other = otherKindOf(head);
+  if (other !== undefined) throw new Error(`it ${other}`);
+  if (!isBackupHead(head)) return;
   throw new Error(
     'it is a backup of a whole tree, not a dump. "quoll undo PATH --from FILE" writes a subtree of it, and with --dry-run shows the difference; "quoll restore" makes a data directory of it',
   );
@@ -65,7 +68,7 @@ export function selected({ root, znodes }: Subtree, args: SelectionArguments): S
 
 export async function dump(
   run: Run,
-  args: SelectionArguments & { exact?: boolean; plain?: boolean },
+  args: SelectionArguments & { plain?: boolean },
 ): Promise<void> {
   const { output, terminal } = run;
   const [source = '', file = '-'] = run.operands;
@@ -76,7 +79,7 @@ export async function dump(
   await run.sessions.close();
   const subtree = selected(read, args);
   const lines = dumpLines(subtree, !args.plain);
-  if (args.exact && read.hidesKinds) printWarning(terminal, HIDDEN_KINDS);
+  if (!args.plain && read.hidesKinds) printWarning(terminal, HIDDEN_KINDS);
   if (file === '-') {
     for (const chunk of chunksOf(lines)) {
       output.write(chunk);

@@ -2,7 +2,7 @@
 
 import { isWithin } from '../../common/base/path.ts';
 import { printable } from '../../common/base/printable.ts';
-import type { FirstCopy } from '../../common/subtree/first-copy.ts';
+import type { CheckedPlan } from '../../common/subtree/check.ts';
 import { somePaths } from '../../common/subtree/paths.ts';
 import type { LiveZnode } from '../../common/subtree/tree.ts';
 import { confirm } from '../connection/operator.ts';
@@ -13,16 +13,13 @@ import type { Run } from './run.ts';
 /** The question must stay on the screen. */
 const ASKED_SUBTREES_MAX = 20;
 
-export function isInUse(existing: readonly LiveZnode[]): boolean {
-  return existing.length > 1 || (existing[0]?.stat.dataLength ?? 0) > 0;
-}
-
 export function checkDestination(
   existing: readonly LiveZnode[],
   overwrites: boolean,
   finishing: string,
 ): void {
-  if (isInUse(existing) && !overwrites)
+  const isInUse = existing.length > 1 || (existing[0]?.stat.dataLength ?? 0) > 0;
+  if (isInUse && !overwrites)
     throw new CommandError(
       `${existing[0]?.path} is not empty; the destination is the new path of the root. If that is right, --overwrite makes it equal to the source and deletes what the source lacks; add --dry-run to see that first. If an interrupted run has written it, continue with ${finishing}`,
       { code: 'nodeExists' },
@@ -35,10 +32,10 @@ export function checkDestination(
     );
 }
 
-/** Each subtree with its size. `znodes` has each path right before its descendants. */
-export function subtreeTexts(znodes: readonly LiveZnode[]): string[] {
+/** Each subtree with its size. Each path comes right before its descendants. */
+export function subtreeTexts(paths: readonly string[]): string[] {
   const tops: { path: string; size: number }[] = [];
-  for (const { path } of znodes) {
+  for (const path of paths) {
     const last = tops.at(-1);
     if (last !== undefined && isWithin(path, last.path)) last.size++;
     else tops.push({ path, size: 1 });
@@ -49,8 +46,9 @@ export function subtreeTexts(znodes: readonly LiveZnode[]): string[] {
 /** On a terminal, throws unless the user agrees. */
 export async function confirmDeletion(
   { terminal, stdin, output, sessions }: Run,
-  { plan, surplus }: FirstCopy,
+  plan: CheckedPlan,
 ): Promise<void> {
+  const { surplus } = plan.report;
   const isInShell = sessions.isBorrowed && output.isTerminal;
   if (surplus.length === 0 || !(stdin.isTTY || isInShell)) return;
   const texts = subtreeTexts(surplus);

@@ -5,22 +5,24 @@ import type { Client } from '../../client/client.ts';
 import { ConnectionLossError, ZooKeeperError } from '../../client/errors.ts';
 import { errorOf } from '../../common/base/error-of.ts';
 import { Err, Perm } from '../../common/protocol/constants.ts';
-import { fullLimitNotes } from '../../common/subtree/check.ts';
+import { type CheckedPlan, checkPlan, fullLimitNotes } from '../../common/subtree/check.ts';
 import { unless } from '../../common/subtree/errors.ts';
-import { type FirstCopy, planFirstCopy } from '../../common/subtree/first-copy.ts';
-import { SubtreeMirror } from '../../common/subtree/mirror.ts';
+import { isKeeper } from '../../common/subtree/keeper-source.ts';
+import { FOLLOWING, SubtreeMirror } from '../../common/subtree/mirror.ts';
 import { checkSeparatePaths } from '../../common/subtree/overlap.ts';
+import { byPath } from '../../common/subtree/pace.ts';
 import { somePaths } from '../../common/subtree/paths.ts';
-import { refusedTtls } from '../../common/subtree/plan.ts';
+import { hasTtlsEnabled, planCopy } from '../../common/subtree/plan.ts';
+import { rulesOf } from '../../common/subtree/policy.ts';
 import { QuotaTransfer } from '../../common/subtree/quotas.ts';
-import { type ReadOptions, readSubtree, type Subtree } from '../../common/subtree/read.ts';
-import type { LiveZnode, SubtreeLocation } from '../../common/subtree/tree.ts';
-import { announce, applyPlan, reportOf } from '../../common/subtree/write.ts';
+import { type ReadOptions, readSubtree, withAcls } from '../../common/subtree/read.ts';
+import type { SubtreeLocation } from '../../common/subtree/tree.ts';
+import { applyPlan } from '../../common/subtree/write.ts';
 import { zxidText } from '../../server/datadir/zookeeper/format.ts';
 import { CommandError, type FailureCode } from '../exit-code.ts';
 import { STOP_SIGNALS, withSignals } from '../signals.ts';
 import { ChangedPaths } from './changed-paths.ts';
-import { checkDestination, confirmDeletion, isInUse, subtreeTexts } from './follow-start.ts';
+import { checkDestination, confirmDeletion, subtreeTexts } from './follow-start.ts';
 import { count } from './format.ts';
 import type { Run } from './run.ts';
 import { inputHeapBytes, isTransient } from './steps.ts';
@@ -33,26 +35,25 @@ const HELD_MS = 100;
 const REPORT_MS = 1_000;
 const IDLE_REPORT_MS = 30_000;
 const FINAL_PASSES = 3;
+/** Longer than the usual session timeouts, after which a killed client's ephemeral znodes go. */
+const FINISH_TIMEOUT_MS = 60_000;
 
 export interface CopySide extends SubtreeLocation {
   readonly zk: Client;
 }
 
-export interface FollowOptions {
+export interface FollowArguments {
   readonly acl: boolean;
   readonly overwrite?: boolean;
   readonly dryRun?: boolean;
+  readonly force?: boolean;
   readonly yes?: boolean;
   readonly leaveEphemerals?: boolean;
   /** How long a finish waits for the source's ephemeral znodes to go, or for a connection. */
-  readonly finishTimeoutMs: number;
-  readonly onNote: (note: string) => void;
+  readonly finishTimeout?: number;
 }
 
-interface Start extends FirstCopy {
-  readonly source: Subtree<LiveZnode>;
-  readonly wasInUse: boolean;
-}
+type FollowOptions = FollowArguments & { readonly onNote: (note: string) => void };
 
 export async function follow(
   run: Run,
@@ -79,21 +80,18 @@ export async function follow(
   };
   // In a function of its own, so that the plan is freed while the command follows.
   const copy = async (): Promise<SubtreeMirror | null> => {
-    const start = await continuousCopy.plan();
+    const plan = await continuousCopy.plan();
     abort.signal.throwIfAborted();
-    announce(start.plan, options);
     if (options.dryRun) {
-      const surplus = start.surplus.map(({ path }) => path);
-      printReport(run, { ...(await reportOf(start.plan)), surplus }, true);
+      printReport(run, plan.report, true);
       return null;
     }
     isAsking = true;
-    if (!options.yes)
-      await Promise.race([confirmDeletion(run, start), once(abort.signal, 'abort')]);
+    if (!options.yes) await Promise.race([confirmDeletion(run, plan), once(abort.signal, 'abort')]);
     isAsking = false;
     abort.signal.throwIfAborted();
     hasBegun = true;
-    return continuousCopy.copy(start);
+    return continuousCopy.copy(plan);
   };
   try {
     await withSignals(STOP_SIGNALS, onSignal, async () => {
@@ -146,7 +144,8 @@ class ContinuousCopy {
       `copied ${count(mirror.size, 'znode')}; following until Ctrl-C or SIGTERM`,
     );
     this.timer = setInterval(() => this.report(), REPORT_MS);
-    while (!this.isEnding) await this.round(mirror);
+    while (!this.isEnding)
+      await delay((await this.attempt(() => this.catchUp(mirror))) ? ROUND_MS : RETRY_MS);
     clearInterval(this.timer);
     await this.finish(mirror);
     const quotas = new QuotaTransfer(this.from, this.to);
@@ -166,9 +165,9 @@ class ContinuousCopy {
   }
 
   /** Changes nothing. */
-  async plan(): Promise<Start> {
+  async plan(): Promise<CheckedPlan> {
     const { from, to, reading } = this;
-    const { overwrite = false } = this.options;
+    const { overwrite = false, force, onNote } = this.options;
     await this.source.open().catch((error: unknown) => {
       // ZooKeeper before 3.6 closes the connection on the request.
       const isOld =
@@ -180,51 +179,51 @@ class ContinuousCopy {
           )
         : error;
     });
-    const existing = (await unless(readSubtree(to.tree, to.path, reading), 'noNode'))?.znodes ?? [];
+    const withAcl = withAcls(reading);
+    const existing = (await unless(readSubtree(to.tree, to.path, withAcl), 'noNode'))?.znodes ?? [];
     checkDestination(existing, overwrite, finishingOf(this.output));
-    const source = await readSubtree(from.tree, from.path, {
-      ...reading,
-      onNote: this.options.onNote,
-    });
+    const source = await readSubtree(from.tree, from.path, { ...withAcl, onNote });
     this.compareZxids();
-    const first = await planFirstCopy(source, to, existing, reading);
-    return { ...first, source, wasInUse: isInUse(existing) };
+    const choices = { ...reading, ...FOLLOWING, force, onNote };
+    const known = { current: await byPath(existing) };
+    const plan = await checkPlan(await planCopy(source, to, choices, known), choices);
+    await new QuotaTransfer(from, to).plan({ onNote, force: true });
+    if ((await rulesOf(to.tree, to.path))?.writes.protects)
+      onNote(
+        `the tenant policy protects znodes in ${to.path}, so the command stops when the source deletes one of them; set protect after the move`,
+      );
+    return plan;
   }
 
-  async copy({ source, plan, surplus, wasInUse }: Start): Promise<SubtreeMirror> {
+  async copy(plan: CheckedPlan): Promise<SubtreeMirror> {
     const { from, to, reading } = this;
-    const { onNote } = this.options;
+    const { force, onNote } = this.options;
+    const { surplus } = plan.report;
     const subtrees = subtreeTexts(surplus);
     // Also beforehand, because the deletion may fail halfway.
     if (surplus.length > 0) onNote(`deleting what the source lacks: ${somePaths(subtrees)}`);
-    await applyPlan(to.tree, plan, { ...reading, onNote });
+    await applyPlan(plan, { ...reading, ...FOLLOWING, force, onNote });
     if (surplus.length > 0)
       this.say(
-        { state: 'deleted', paths: surplus.map(({ path }) => path) },
+        { state: 'deleted', paths: surplus },
         subtrees.map((text) => `deleted ${text}`).join('\n'),
       );
-    const timed = { path: '/', data: null, acl: null, isEphemeral: false, lifetime: { ttlMs: 1 } };
     const mirror = new SubtreeMirror(from, to, {
       ...reading,
-      isSourceExact: !source.hidesKinds,
-      isFromKeeper: source.isFromKeeper ?? false,
-      keepsTtls: source.hidesKinds || (await refusedTtls(to.tree, [timed], new Map())).size === 0,
-      writesSingly: plan.hasQuota,
+      isSourceExact: !plan.hidesKinds,
+      isFromKeeper: plan.hidesKinds && (await isKeeper(from.tree)),
+      acceptsTtls: plan.hidesKinds || (await hasTtlsEnabled(to.tree)),
+      hasQuota: plan.hasQuota,
+      onLoss: onNote,
     });
     await this.destination.open();
-    const copies = await mirror.loadDestination(source.znodes, wasInUse);
+    const copies = await mirror.start(plan);
     const locked = copies.find(({ perms }) => perms !== Perm.all);
     if (locked !== undefined)
       onNote(
         `a change to ${locked.path} may stop the command, because its ACL denies this user a permission; use --to-auth with the super user`,
       );
-    await mirror.updateAll(source.znodes);
     return mirror;
-  }
-
-  private async round(mirror: SubtreeMirror): Promise<void> {
-    const isDone = await this.attempt(() => this.catchUp(mirror));
-    await delay(isDone ? ROUND_MS : RETRY_MS);
   }
 
   /** False if a connection was lost. */
@@ -246,7 +245,7 @@ class ContinuousCopy {
     const { source, destination } = this;
     const echoed = await destination.take();
     try {
-      if (echoed.isIncomplete) await mirror.loadDestination('written');
+      if (echoed.isIncomplete) await mirror.verifyAll();
       else await mirror.verify(echoed.paths);
     } catch (error) {
       destination.restore(echoed);
@@ -274,8 +273,8 @@ class ContinuousCopy {
    * znode shows a client that may still write, so until those are gone it keeps following.
    */
   private async finish(mirror: SubtreeMirror): Promise<void> {
-    const { leaveEphemerals, finishTimeoutMs, onNote } = this.options;
-    const deadlineMs = performance.now() + finishTimeoutMs;
+    const { leaveEphemerals, finishTimeout = FINISH_TIMEOUT_MS, onNote } = this.options;
+    const deadlineMs = performance.now() + finishTimeout;
     const isHeld = (): boolean => mirror.ephemerals.size > 0 && !leaveEphemerals;
     const held = (): string => somePaths([...mirror.ephemerals]);
     const drain = async (): Promise<number> => {
@@ -288,7 +287,7 @@ class ContinuousCopy {
     const pass = async (): Promise<void> => {
       await drain();
       if (isHeld()) return;
-      const [source] = await Promise.all([mirror.readSource(), mirror.loadDestination('written')]);
+      const [source] = await Promise.all([mirror.readSource(), mirror.verifyAll()]);
       // ZooKeeper has no event for a new ACL, so this is where one is copied.
       const differences = (await mirror.updateAll(source)) + (await drain()) + mirror.stale.size;
       isEqual = differences === 0 && !isHeld();

@@ -11,7 +11,7 @@ import { join, resolve, sep } from 'node:path';
 import { errorOf } from '../../common/base/error-of.ts';
 import { removeUnfinishedFiles, syncDirectory } from '../../common/io/node/files/replace-file.ts';
 import type { GuardInfo } from '../../common/protocol/exact.ts';
-import { rebase } from '../../common/subtree/paths.ts';
+import { absolutePath } from '../../common/subtree/paths.ts';
 import { zxidText } from '../../server/datadir/zookeeper/format.ts';
 import { withCleanup } from '../signals.ts';
 import { readUndoHeader, type UndoContent, type UndoHeader, writeUndoFile } from './undo-file.ts';
@@ -46,7 +46,7 @@ async function privateDirectory(parent: string, creates: boolean): Promise<strin
 }
 
 export function absoluteRoot({ chroot, root }: Pick<UndoHeader, 'chroot' | 'root'>): string {
-  return rebase(root, '/', chroot || '/');
+  return absolutePath({ chroot }, root);
 }
 
 /** Takes the first directory that works. The error has the reason for each. */

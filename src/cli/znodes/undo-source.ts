@@ -71,7 +71,9 @@ async function replay(
   const [root = ''] = run.operands;
   const isBackup = isBackupSource(from, args);
   if (!isBackup && until === undefined)
-    throw new InvocationError('specify --until with a zxid or a time; "quoll log" lists them');
+    throw new InvocationError(
+      'specify --until with a zxid or a time, or --before with the first unwanted zxid; "quoll log" lists them',
+    );
   const options = isBackup ? others : args;
   const warnings: string[] = [];
   const loaded = await withSource(

@@ -1,18 +1,11 @@
 import { printable } from '../../common/base/printable.ts';
 import { releaseMemory } from '../../common/io/node/process/release-memory.ts';
 import { incompleteText } from '../../common/protocol/exact.ts';
-import type { CheckedPlan } from '../../common/subtree/check.ts';
+import { checkPlan } from '../../common/subtree/check.ts';
 import { ConcurrentWriteError } from '../../common/subtree/errors.ts';
 import { checkPath, checkWritable, somePaths } from '../../common/subtree/paths.ts';
-import {
-  applyUndo,
-  checkUndo,
-  planUndo,
-  recreateMissing,
-  type UndoOptions,
-  type UndoPlan,
-} from '../../common/subtree/undo.ts';
-import { announce, mayTakeSeveralWrites, refuseLowCounters } from '../../common/subtree/write.ts';
+import { applyUndo, planUndo, type UndoPlan } from '../../common/subtree/undo.ts';
+import { mayTakeSeveralWrites } from '../../common/subtree/write.ts';
 import { zxidText } from '../../server/datadir/zookeeper/format.ts';
 import { confirm } from '../connection/operator.ts';
 import { pointText } from '../data-files/log-position.ts';
@@ -68,7 +61,7 @@ export async function undo(run: Run, args: UndoArguments): Promise<void> {
   // The plan can then use the memory of the restored tree and of the log's buffers.
   if (earlier.znodes.length >= LARGE_ZNODES) await releaseMemory();
   const tree = await sessions.tree();
-  const options = { keepsNew: args.keepNew, onlyMissing: args.onlyMissing };
+  const options = { keepsNew: args.keepNew, onlyMissing: args.onlyMissing, force: args.force };
   const shown = await withSteps((steps) => planUndo(earlier, tree, { ...steps, ...options }));
   await checkSource(run, source, shown, args.force === true);
   // The user must see all that is confirmed.
@@ -77,56 +70,48 @@ export async function undo(run: Run, args: UndoArguments): Promise<void> {
       'standard output was closed before the whole difference was shown; nothing was written',
       { code: 'outputFailed' },
     );
-  const plan = await withSteps((steps) => checkUndo(tree, shown, steps));
   const onNote = warner(run);
-  if (plan.inTheWay.length > 0)
-    onNote(`ephemeral znodes stay, and so do their parents: ${somePaths(plan.inTheWay)}`);
-  announce(plan.write, { onNote });
-  const lostEphemerals = await findLostEphemerals(source.owners, plan.live, async () =>
-    plan.write.announcement === null ? null : sessions.list(),
+  const choices = { ...options, command: 'undo', onNote } as const;
+  const plan = await withSteps((steps) => checkPlan(shown.write, { ...steps, ...choices }));
+  if (shown.inTheWay.length > 0)
+    onNote(`ephemeral znodes stay, and so do their parents: ${somePaths(shown.inTheWay)}`);
+  const lostEphemerals = await findLostEphemerals(source.owners, shown.live, async () =>
+    plan.announcement === null ? null : sessions.list(),
   );
   if (lostEphemerals.length > 0)
     printWarning(terminal, lostEphemeralsLines(lostEphemerals).map(printable).join('\n'));
-  const counts = countsOf(plan);
+  const { report } = plan;
+  const counts = {
+    create: report.created.length,
+    update: report.updated.length,
+    delete: report.surplus.length,
+  };
   const summary = Object.entries(counts).map(([verb, amount]) => `${amount} to ${verb}`);
   terminal.err(`${printable(root)} as of ${pointText(earlier)}: ${summary.join(', ')}\n`);
-  if (!args.force)
-    refuseLowCounters(plan.write.counters, 'nothing was written; use --force to accept that');
   if (args.dryRun) return;
-  if (plan.differences.length > 0 && !args.yes)
-    await confirm(`Change ${count(plan.differences.length, 'znode')}?`, terminal, run.stdin);
-  if (await mayTakeSeveralWrites(tree, plan.write)) await resumption.save(source, !args.yes);
-  const { counters, created } = await write(run, source, plan, options, resumption);
+  if (shown.differences.length > 0 && !args.yes)
+    await confirm(`Change ${count(shown.differences.length, 'znode')}?`, terminal, run.stdin);
+  if (await mayTakeSeveralWrites(plan)) await resumption.save(source, !args.yes);
+  // It also runs without differences: an interrupted run may have left low counters, or its guard.
+  const created = await withSteps(
+    (steps) => applyUndo(earlier, plan, { ...steps, ...choices }),
+    resumption.finishing(earlier.zxid),
+  ).catch((error: unknown) => fail(error, args, resumption));
   if (json)
     output.json({ zxid: zxidText(earlier.zxid), ...counts, create: created, lostEphemerals });
   else output.line(`${count(created + counts.update + counts.delete, 'znode')} changed`);
-  if (!args.force)
-    refuseLowCounters(
-      counters,
-      `the data is restored; with more permissions, finish it with ${resumption.finishing(earlier.zxid)}`,
-    );
   await resumption.complete(earlier);
 }
 
-/** Also runs without differences: an interrupted run may have left low counters, or its guard. */
-function write(
-  run: Run,
-  { earlier }: UndoSource,
-  plan: UndoPlan<CheckedPlan>,
-  options: UndoOptions,
+async function fail(
+  error: unknown,
+  args: UndoArguments,
   resumption: UndoResumption,
-): ReturnType<typeof recreateMissing> {
-  return withSteps(async (steps) => {
-    const tree = await run.sessions.tree();
-    const all = { ...steps, ...options, onNote: warner(run) };
-    if (plan.onlyMissing) return recreateMissing(earlier, tree, plan, all);
-    return { ...(await applyUndo(tree, plan, all)), created: countsOf(plan).create };
-  }, resumption.finishing(earlier.zxid)).catch(async (error: unknown) => {
-    if (!(error instanceof UnfinishedError)) await resumption.withdraw();
-    if (!(error instanceof ConcurrentWriteError) || plan.onlyMissing) throw error;
-    const advice = 'stop that client, or use --only-missing to leave existing znodes alone';
-    throw new CommandError(`${error.message}; ${advice}`, { cause: error });
-  });
+): Promise<never> {
+  if (!(error instanceof UnfinishedError)) await resumption.withdraw();
+  if (!(error instanceof ConcurrentWriteError) || args.onlyMissing) throw error;
+  const advice = 'stop that client, or use --only-missing to leave existing znodes alone';
+  throw new CommandError(`${error.message}; ${advice}`, { cause: error });
 }
 
 async function checkSource(
@@ -162,11 +147,4 @@ async function checkSource(
   throw new CommandError(
     `the source ends at ${point}, before --until, and ${problem}; use a server's dataDir as the source, or go back that far with --until ${zxidText(earlier.zxid)}${orForce}`,
   );
-}
-
-function countsOf({ differences }: UndoPlan): Record<'create' | 'update' | 'delete', number> {
-  const counts = { create: 0, update: 0, delete: 0 };
-  for (const { left, right } of differences)
-    counts[left ? (right ? 'update' : 'delete') : 'create']++;
-  return counts;
 }

@@ -7,22 +7,14 @@ import { isWithin, parentPath } from '../base/path.ts';
 import { OPEN_ACL } from '../protocol/acl.ts';
 import { Perm } from '../protocol/constants.ts';
 import { type AclList, entryText, isOpenFor } from './acl.ts';
-import { hasCode, SubtreeError, unless } from './errors.ts';
+import { SubtreeError, unless } from './errors.ts';
 import { eachPaced } from './pace.ts';
 import { PhaseRunner, type StepOptions } from './phase-runner.ts';
 import { rulesOf } from './policy.ts';
+import { probe } from './probe.ts';
 import type { LiveZnode, PlannedChange, TreeClient } from './tree.ts';
 
 const FAR_VERSION = 2 ** 30;
-const PROBE_ENDS = [
-  'nodeExists',
-  'noNode',
-  'badVersion',
-  'notEmpty',
-  'noChildrenForEphemerals',
-  'quotaExceeded',
-  'guarded',
-] as const;
 
 const ACTIONS = {
   create: { perm: Perm.create, verb: 'create' },
@@ -140,26 +132,19 @@ class PermissionChecker {
     return false;
   }
 
-  /** Servers check permissions first. A change that is repeated in one multi always fails. */
+  /** Servers check permissions first. */
   private async isDenied({ kind, path }: Need): Promise<boolean> {
     const { tree } = this;
     const stat = this.work.current.get(path)?.stat;
-    const wrongAversion = (stat?.aversion ?? 0) < 0 ? FAR_VERSION : -FAR_VERSION;
     const create: PlannedChange = { kind: 'create', path, data: null, acl: OPEN_ACL };
-    const probe = (): Promise<void> => {
-      if (kind === 'acl') return tree.setAcl(path, OPEN_ACL, wrongAversion);
-      const change: PlannedChange =
-        kind === 'create' ? create : { kind, path, data: null, version: 0 };
-      const first = kind === 'delete' && stat === undefined ? [create] : [];
-      return tree.commit([...first, change, change]);
-    };
-    try {
-      await unless(probe(), ...PROBE_ENDS);
-      return false;
-    } catch (error) {
-      if (hasCode(error, 'noAuth')) return true;
-      throw error;
+    if (kind === 'acl') {
+      const wrongAversion = (stat?.aversion ?? 0) < 0 ? FAR_VERSION : -FAR_VERSION;
+      const commit = (): Promise<void> => tree.setAcl(path, OPEN_ACL, wrongAversion);
+      return (await probe({ commit }, [], 'noAuth')) !== null;
     }
+    const change = kind === 'create' ? create : { kind, path, data: null, version: 0 };
+    const first = kind === 'delete' && stat === undefined ? [create] : [];
+    return (await probe(tree, [...first, change], 'noAuth')) !== null;
   }
 }
 

@@ -1,4 +1,5 @@
 import type { AclEntry } from '../protocol/acl.ts';
+import { Perm } from '../protocol/constants.ts';
 import { lettersOfPerms, permsOfLetters } from '../protocol/policy.ts';
 
 export type AclList = readonly AclEntry[];
@@ -17,6 +18,14 @@ export function isSameAcl(a: AclList, b: AclList): boolean {
 
 export function isOpenFor(acl: AclList, perm: number): boolean {
   return acl.some(({ scheme, perms }) => scheme === 'world' && perms & perm);
+}
+
+/** An `ip` entry with the prefix length 0 matches every address. */
+export function isPublic(acl: AclList): boolean {
+  return acl.some(
+    ({ scheme, id, perms }) =>
+      perms & Perm.read && (scheme === 'world' || (scheme === 'ip' && /\/0+$/.test(id))),
+  );
 }
 
 /** Parses `scheme:id:perms,...`. Like zkCli, it reports a malformed part and skips it. */

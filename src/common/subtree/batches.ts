@@ -77,16 +77,20 @@ export async function commonRoot(
  * and the rest of a live destination keeps working.
  */
 export async function stagesOf(
-  root: string,
+  { root, hasExactWrites }: { readonly root: string; readonly hasExactWrites: boolean },
   batches: BatchStage['batches'],
 ): Promise<BatchStage[]> {
+  if (!hasExactWrites) return [{ guarded: [], batches }];
   const split: { path: string; firstBatch: number }[] = [];
+  // Guarding a subtree that is replaced would need the admin permission on it.
+  const deleted = new Set<string>();
   let top: (typeof split)[number] | undefined;
   await eachPaced(batches.entries(), ([at, batch]) => {
     for (const [index, { kind, path }] of batch.entries()) {
       if (!isWithin(path, root)) continue;
+      if (kind === 'delete' && top === undefined) deleted.add(path);
       if (top === undefined || !isWithin(path, top.path))
-        top = kind === 'create' ? { path, firstBatch: at } : undefined;
+        top = kind === 'create' && !deleted.has(path) ? { path, firstBatch: at } : undefined;
       else if (index === 0 && split.at(-1) !== top) split.push(top);
     }
   });

@@ -1,55 +1,66 @@
 /** Turns the targets of a plan into requests, as exactly as the destination allows. */
 
-import { parentPath } from '../base/path.ts';
-import {
-  compareVersions,
-  VERSION_MIN,
-  versionAfter,
-  versionBefore,
-} from '../base/znode-version.ts';
+import { isWithin, parentPath } from '../base/path.ts';
+import { latestVersion, versionAfter } from '../base/znode-version.ts';
 import { OPEN_ACL } from '../protocol/acl.ts';
 import { Perm } from '../protocol/constants.ts';
-import { NO_VERSION } from '../protocol/exact.ts';
+import { NOW } from '../protocol/exact.ts';
 import { isSameAcl } from './acl.ts';
+import { fitsOneRequest } from './batches.ts';
 import { type LowCounter, numberAfter, type PlannedCounter, planSteps } from './counters.ts';
 import { eachPaced } from './pace.ts';
 import { isSameData } from './read.ts';
-import {
-  type ExactFields,
-  type LiveZnode,
-  type PlannedChange,
-  requestBytes,
-  type TreeClient,
-  type Znode,
+import { type CopyChoices, rulesOfCommand } from './rules.ts';
+import type {
+  ExactFields,
+  LiveZnode,
+  PlannedAcl,
+  PlannedChange,
+  TreeClient,
+  Znode,
 } from './tree.ts';
-import { needsWrap, wrappingWrites } from './version-wrap.ts';
+import {
+  type AclVersionSteps,
+  aclVersionSteps,
+  needsWrap,
+  wrappingWrites,
+} from './version-wrap.ts';
 
 /** What happens to one znode of the destination. A null ACL leaves an existing one as it is. */
 export interface WriteTarget extends Znode {
-  readonly action: 'create' | 'update' | 'unchanged' | 'skip';
-  readonly current: LiveZnode | null;
+  action: 'create' | 'update' | 'unchanged' | 'skip';
+  current: LiveZnode | null;
+  lifetime?: Znode['lifetime'];
+  /** Whether everyone may read the source. Null if a dump does not say. */
+  readonly wasPublic: boolean | null;
   /** An interrupted run has created it, and this client cannot read it. */
-  readonly isRecreated?: boolean;
+  isRecreated?: boolean;
+}
+
+/** What the planner has found out about the destination. */
+export interface Destination {
+  readonly tree: TreeClient;
+  readonly root: string;
+  /** The znodes that were read. */
+  readonly current: ReadonlyMap<string, LiveZnode>;
+  readonly hasExactWrites: boolean;
+  readonly acceptsTtls: boolean;
 }
 
 export interface ZnodeWrites {
-  /** Parents before children. */
+  /** Parents are created before their children. */
   readonly changes: readonly PlannedChange[];
   /** The counters of sequential children, and those that are raised step by step afterwards. */
   readonly counters: readonly PlannedCounter[];
-  /** Existing znodes whose versions stay too low, for lack of the admin permission. */
+  /** They are set last, because they may deny the other writes. */
+  readonly acls: readonly PlannedAcl[];
+  /** Znodes whose versions stay too low, because only ordinary writes are possible. */
   readonly lowVersions: readonly string[];
   /** Znodes whose versions stay too low, because they cannot be made to wrap. */
   readonly unwrappedVersions: readonly string[];
 }
 
-export interface WriteMode {
-  readonly hasExactWrites: boolean;
-  /** The znodes return to a parent that has counted them before. */
-  readonly isUndo: boolean;
-  readonly isExactCopy: boolean;
-}
-
+type Writes = { -readonly [K in keyof ZnodeWrites]: ZnodeWrites[K][number][] };
 type ExactTarget = ExactFields & { readonly advancesParent: boolean };
 
 interface Family {
@@ -63,55 +74,61 @@ export function needsSetAcl({ action, acl, current }: WriteTarget): boolean {
   return action === 'update' && acl !== null && !isSameAcl(acl, current?.acl ?? acl);
 }
 
+function setsData({ action, data, current }: WriteTarget): boolean {
+  return action === 'update' && !isSameData(data, current?.data ?? null);
+}
+
 export async function writesOf(
-  tree: TreeClient,
   targets: readonly WriteTarget[],
-  { hasExactWrites, isUndo, isExactCopy }: WriteMode,
+  { tree, root, hasExactWrites }: Destination,
+  choices: CopyChoices,
 ): Promise<ZnodeWrites> {
-  const families = await familiesOf(targets, !isUndo);
-  const changes: PlannedChange[] = [];
-  const exactCounters: PlannedCounter[] = [];
+  const { makesEqual, restores } = rulesOfCommand(choices);
+  const families = await familiesOf(targets, (parent) => !restores && !isWithin(parent, root));
+  const all: Writes = {
+    changes: [],
+    counters: [],
+    acls: [],
+    lowVersions: [],
+    unwrappedVersions: [],
+  };
   const lowCounters: LowCounter[] = [];
-  const lowVersions: string[] = [];
-  const unwrappedVersions: string[] = [];
   let exact: ExactTarget = { counter: 0, stat: undefined, advancesParent: true };
   await eachPaced(targets, (target) => {
     const { path, current, stat, counter } = target;
     const family = families.get(path);
     const { least = 0, created = 0 } = family ?? {};
-    // Only an exact copy reproduces a counter that is lower than the names of the children.
-    const wanted = isExactCopy && stat ? (counter ?? 0) : Math.max(counter ?? 0, least);
+    const wanted = counter ?? least;
     const before = current?.counter ?? 0;
+    const isLow = wanted > before + created;
     const mayRaise = current === null || ((current.perms ?? 0) & Perm.admin) !== 0;
-    const canBeExact = hasExactWrites && counter !== undefined;
     const advancesParent = families.get(parentPath(path))?.advances ?? true;
+    const canBeExact = hasExactWrites && (counter !== undefined || isLow || !advancesParent);
     // Neighbours without a stat mostly share one object.
     if (wanted !== exact.counter || stat !== exact.stat || advancesParent !== exact.advancesParent)
       exact = { counter: wanted, stat, advancesParent };
-    const own = changesOf(tree, target, canBeExact && mayRaise ? exact : undefined);
-    changes.push(...own);
-    if (canBeExact && mayRaise && staysBeforeWrap(target, own)) unwrappedVersions.push(path);
-    if (canBeExact && !mayRaise && isVersionLow(target)) lowVersions.push(path);
+    const own = canBeExact && mayRaise ? exact : undefined;
+    if (current === null) addCreation(all, tree, target, own);
+    else addUpdate(all, tree, target, current, own);
     const isSet = canBeExact && (mayRaise || before >= wanted);
-    if (family !== undefined) family.advances = !isSet || (before > wanted && !isUndo);
+    if (family !== undefined) family.advances = !isSet || (before > wanted && !makesEqual);
     if (isSet && least > before + created && wanted >= least)
-      exactCounters.push({ path, next: wanted, steps: 0, isRaised: true });
-    if (!isSet && wanted > before + created)
+      all.counters.push({ path, next: wanted, steps: 0, isRaised: true });
+    if (!isSet && isLow)
       lowCounters.push({ path, value: before + created, least: Math.min(least, wanted), wanted });
   });
-  const counters = [...exactCounters, ...planSteps(lowCounters)];
-  return { changes, counters, lowVersions, unwrappedVersions };
+  return { ...all, counters: all.counters.concat(planSteps(lowCounters)) };
 }
 
 async function familiesOf(
   targets: readonly WriteTarget[],
-  advances: boolean,
+  advances: (parent: string) => boolean,
 ): Promise<Map<string, Family>> {
   const families = new Map<string, Family>();
   await eachPaced(targets, ({ path, action, isRecreated }) => {
     if (path === '/') return;
     const parent = parentPath(path);
-    const family = families.get(parent) ?? { least: 0, created: 0, advances };
+    const family = families.get(parent) ?? { least: 0, created: 0, advances: advances(parent) };
     families.set(parent, family);
     family.least = Math.max(family.least, numberAfter(path));
     if (action === 'create' && !isRecreated) family.created++;
@@ -119,89 +136,78 @@ async function familiesOf(
   return families;
 }
 
-function setsData({ action, data, current }: WriteTarget): boolean {
-  return action === 'update' && !isSameData(data, current?.data ?? null);
-}
-
-/** Whether ordinary writes would leave a version below that of the source. */
-export function isVersionLow(target: WriteTarget): boolean {
-  const { stat, current, action } = target;
-  if (stat === undefined || action === 'skip') return false;
-  if (current === null) return stat.version !== 0 || stat.aversion !== 0;
-  return (
-    compareVersions(stat.version, current.stat.version) > Number(setsData(target)) ||
-    compareVersions(stat.aversion, current.stat.aversion) > Number(needsSetAcl(target))
-  );
-}
-
-function changesOf(
+function addCreation(
+  all: Writes,
   tree: TreeClient,
-  target: WriteTarget,
+  { path, data, acl, lifetime, stat, isRecreated }: WriteTarget,
   exact: ExactTarget | undefined,
-): PlannedChange[] {
-  const change = changeOf(target, exact);
-  if (change === null) return [];
-  // The parent has counted this child already.
-  if (change.kind === 'create' && target.isRecreated)
-    return [{ ...change, replaces: true, exact: { counter: 0, ...exact, advancesParent: false } }];
-  if (exact === undefined || requestBytes(tree, [change]) <= tree.requestBytesMax)
-    return withWrap(tree, target, change);
-  // An exact create is a little longer, so data at the limit needs the ordinary one.
-  const changes = changesOf(tree, target, undefined);
-  if (exact.counter > 0 || exact.stat !== undefined)
-    changes.push({ kind: 'raise', path: target.path, exact });
-  return changes;
+): void {
+  const { version = 0, aversion = 0 } = stat ?? {};
+  const create = { kind: 'create', path, data, acl: acl ?? OPEN_ACL, lifetime, exact } as const;
+  if (exact === undefined && (version !== 0 || aversion !== 0)) all.lowVersions.push(path);
+  if (isRecreated) {
+    // The parent has counted this child already.
+    const counted = { counter: 0, ...exact, advancesParent: false };
+    all.changes.push({ ...create, replaces: true, exact: counted });
+  } else if (exact === undefined || fitsOneRequest(tree, [create])) all.changes.push(create);
+  else {
+    // An exact create is a little longer, so data at the limit needs the ordinary one.
+    all.changes.push({ ...create, exact: undefined });
+    if (exact.counter > 0 || stat !== undefined) all.changes.push({ kind: 'raise', path, exact });
+    if (version < 0 || aversion < 0) all.unwrappedVersions.push(path);
+  }
 }
 
-function changeOf(target: WriteTarget, exact: ExactTarget | undefined): PlannedChange | null {
-  const { path, data, acl, current, lifetime } = target;
-  if (current === null)
-    return { kind: 'create', path, data, acl: acl ?? OPEN_ACL, lifetime, exact };
-  const stat = target.action === 'skip' ? undefined : raisedStat(target, exact?.stat);
-  const raised = exact && { counter: exact.counter, stat };
-  if (setsData(target))
-    return { kind: 'set', path, data, version: current.stat.version, exact: raised };
-  const isLow = raised !== undefined && (raised.counter > current.counter || isVersionLow(target));
-  return isLow ? { kind: 'raise', path, exact: raised } : null;
-}
-
-/** The server compares versions as signed numbers, and so would take a wrapped version back. */
-function raisedStat(target: WriteTarget, wanted: ExactFields['stat']): ExactFields['stat'] {
-  if (wanted === undefined || target.current === null) return wanted;
-  const { version, aversion } = target.current.stat;
-  const isLater = (value: number, current: number): boolean => compareVersions(value, current) > 0;
-  // The setACL that follows adds one.
-  const beforeSetAcl = needsSetAcl(target) ? versionBefore(wanted.aversion) : wanted.aversion;
+/** The versions that exact writes give an existing znode. Neither is ever lowered. */
+export function versionsAfter(
+  target: WriteTarget,
+  { stat: own }: LiveZnode,
+): { readonly version: number; readonly acl: AclVersionSteps } {
+  const wanted = (target.action !== 'skip' && target.stat) || own;
+  const written = setsData(target) ? versionAfter(own.version) : own.version;
+  const acl = target.acl === null ? 'unknown' : needsSetAcl(target) ? 'differs' : 'same';
   return {
-    ...wanted,
-    version: isLater(wanted.version, version) ? wanted.version : NO_VERSION,
-    aversion: isLater(wanted.aversion, aversion) ? beforeSetAcl : NO_VERSION,
+    version: latestVersion(written, wanted.version),
+    acl: aclVersionSteps(own.aversion, wanted.aversion, acl),
   };
 }
 
-/** Replaces a change whose version is beyond the wrap, if the client can write the data. */
-function withWrap(tree: TreeClient, target: WriteTarget, change: PlannedChange): PlannedChange[] {
-  const { path, data, current, stat } = target;
-  const exact = change.kind === 'set' || change.kind === 'raise' ? change.exact : undefined;
-  if (!current || !stat || !exact?.stat || !needsWrap(current.stat.version, stat.version))
-    return [change];
-  const writes = wrappingWrites(path, data, current.stat.version, exact);
-  const mayWrite = ((current.perms ?? 0) & Perm.write) !== 0;
-  const fits = writes.every((write) => requestBytes(tree, [write]) <= tree.requestBytesMax);
-  return mayWrite && fits ? writes : [change];
-}
-
-/** Whether the changes of a target leave a version positive that should have become negative. */
-function staysBeforeWrap(target: WriteTarget, changes: readonly PlannedChange[]): boolean {
-  const { stat, current, action } = target;
-  if (stat === undefined || action === 'skip') return false;
-  // Only an ordinary create is followed by another change, and it gives both versions 0.
-  if (current === null) return changes.length > 1 && (stat.version < 0 || stat.aversion < 0);
-  const lastSet = changes.findLast((change) => change.kind === 'set');
-  const version = lastSet === undefined ? current.stat.version : versionAfter(lastSet.version);
-  const wrapsAcl = needsSetAcl(target) && stat.aversion === VERSION_MIN;
-  return (
-    needsWrap(version, stat.version) ||
-    (needsWrap(current.stat.aversion, stat.aversion) && !wrapsAcl)
-  );
+/** Every write to an existing znode has the time of the write. */
+function addUpdate(
+  all: Writes,
+  tree: TreeClient,
+  target: WriteTarget,
+  current: LiveZnode,
+  wanted: ExactFields | undefined,
+): void {
+  const { path, data, action } = target;
+  const acl = target.acl ?? OPEN_ACL;
+  const { version, aversion } = current.stat;
+  const after = versionsAfter(target, current);
+  const isSet = setsData(target);
+  const isLow =
+    after.version !== (isSet ? versionAfter(version) : version) ||
+    after.acl.result !== (needsSetAcl(target) ? versionAfter(aversion) : aversion);
+  if (wanted === undefined || !(isLow || wanted.counter > current.counter)) {
+    if (isSet) all.changes.push({ kind: 'set', path, data, version });
+    if (needsSetAcl(target)) all.acls.push({ path, acl, aversion });
+    if (isLow) all.lowVersions.push(path);
+    return;
+  }
+  const stat = { version: after.version, aversion: after.acl.raised, ctime: NOW, mtime: NOW };
+  const exact = { counter: wanted.counter, stat: isLow ? stat : undefined };
+  const wrap = needsWrap(version, after.version) ? wrappingWrites(path, data, version, exact) : [];
+  const mayWrap =
+    (current.perms ?? 0) & Perm.write && wrap.every((one) => fitsOneRequest(tree, [one]));
+  if (wrap.length > 0 && mayWrap) all.changes.push(...wrap);
+  else if (isSet) all.changes.push({ kind: 'set', path, data, version, exact });
+  else all.changes.push({ kind: 'raise', path, exact });
+  if (after.acl.setsAcl) {
+    const wrapped = { ...exact, stat: { ...stat, aversion: after.acl.result } };
+    const raise = after.acl.raisesAgain ? wrapped : undefined;
+    all.acls.push({ path, acl, aversion: after.acl.raised, raise });
+  }
+  const staysPositive =
+    action !== 'skip' && needsWrap(after.acl.result, target.stat?.aversion ?? 0);
+  if ((wrap.length > 0 && !mayWrap) || staysPositive) all.unwrappedVersions.push(path);
 }

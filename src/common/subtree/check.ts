@@ -1,6 +1,6 @@
 /**
  * The one check that a copy, move, load or undo passes before its first write: ACLs, hard quotas,
- * and the tenant policy's keys, which `policy-keys.ts` lists.
+ * the tenant policy's keys, which `policy-keys.ts` lists, and the losses that need consent.
  */
 
 import { ANY_VERSION } from '../base/znode-version.ts';
@@ -11,11 +11,13 @@ import { needsSetAcl, type WriteTarget } from './changes.ts';
 import type { Rereads } from './delays.ts';
 import { SubtreeError, uncheckedAclError } from './errors.ts';
 import { eachPaced, mapPaced } from './pace.ts';
-import type { StepOptions } from './phase-runner.ts';
-import type { WritePlan } from './plan.ts';
+import { type StepOptions, windowsOf } from './phase-runner.ts';
+import type { CopyPlan } from './plan.ts';
 import { rulesOf } from './policy.ts';
 import { checkPermitted, type Deleting, judgeLoad } from './policy-keys.ts';
+import { type Preview, previewOf, refuseLosses } from './report.ts';
 import { type Round, roundsOf } from './rounds.ts';
+import { type CopyChoices, rulesOfCommand } from './rules.ts';
 import { closedParents, hasTemporaryEntry } from './temporary-acl.ts';
 import type { LiveZnode, PlannedChange, SubtreeLocation, TreeClient } from './tree.ts';
 import {
@@ -31,103 +33,119 @@ import {
 } from './usage.ts';
 
 const UNWRITTEN = 'nothing was written';
+const UNMOVED =
+  'nothing was moved (a move first writes the copy, and gives each source znode a temporary child)';
 
-/** Deletions that the caller sends itself. */
-export interface Removal extends Deleting {
+/** The writes of a run in one subtree. */
+export interface Work extends Deleting {
   /** Its write requests. */
   rounds(hasQuota: boolean): Promise<Round[]>;
   readonly rereads: Rereads;
-}
-
-export interface Additions {
-  /** Znodes that the plan also deletes. Children come first. */
-  readonly doomed?: readonly LiveZnode[];
-  readonly rereads?: Rereads;
-  /** As for `applyPlan`. */
-  readonly guardsExisting?: boolean;
-  /** What the caller writes afterwards, in the same session. */
-  readonly later?: Removal | undefined;
-  /** The plan is part of `later`'s last multi, in which a quota does not add up the changes. */
+  /** Its last multi includes the plan, and a quota does not add up the changes of a multi. */
   readonly isOneMulti?: boolean;
-  /** The end of a refusal's message. */
-  readonly outcome?: string;
 }
 
-/** Its changes include the deletions, in an order that fits the limits. */
-export interface CheckedPlan extends WritePlan {
+export interface CheckOptions extends CopyChoices {
+  /** Awaited before the first write, and in a dry run. It may refuse the plan. */
+  readonly onPlan?: ((plan: CheckedPlan) => Promise<void>) | undefined;
+}
+
+/** Its changes have an order that fits the limits. */
+export interface CheckedPlan extends CopyPlan, Preview {
   /** A hard quota counts only what was there before a multi, so batches would overshoot it. */
   readonly hasQuota: boolean;
   /** The plan fits only because it frees space first. */
   readonly isReordered: boolean;
 }
 
-/** Throws if the server would refuse a write of the plan, or delay it too long. Changes nothing. */
+/**
+ * Throws if the server would refuse a write of the plan, or delay it too long. It then tells the
+ * user what the copy loses, and throws unless that is accepted. `later` is what a move writes
+ * afterwards in the same session. Changes nothing.
+ */
 export async function checkPlan(
-  tree: TreeClient,
-  plan: WritePlan,
-  options: StepOptions,
-  additions: Additions = {},
+  plan: CopyPlan,
+  options: CheckOptions,
+  later?: Work,
 ): Promise<CheckedPlan> {
-  const { doomed = [], later, isOneMulti, guardsExisting = false, outcome = UNWRITTEN } = additions;
-  const { root, current } = plan;
-  await eachPaced(plan.targets, checkAclVersion);
-  const rereads = [additions, later].flatMap((one) => one?.rereads ?? []);
+  const limited = await fitLimits(plan, options, later);
+  const checked = { ...plan, ...limited, ...(await previewOf(plan)) };
+  await options.onPlan?.(checked);
+  for (const note of [...checked.ancestorNotes, ...checked.losses, ...checked.notes])
+    options.onNote?.(note);
+  refuseLosses(plan, options);
+  return checked;
+}
+
+/** The znodes that a plan changes or deletes, if the user may take minutes to confirm it. */
+export async function confirmedZnodes(plan: CopyPlan): Promise<LiveZnode[]> {
+  if (!rulesOfCommand(plan).makesEqual) return [];
+  const updated = await mapPaced(plan.targets, (one) =>
+    one.action === 'update' ? one.current : null,
+  );
+  return updated.concat(plan.replaced, plan.surplus);
+}
+
+async function fitLimits(
+  plan: CopyPlan,
+  options: StepOptions,
+  later: Work | undefined,
+): Promise<Pick<CheckedPlan, 'changes' | 'notes' | 'isReordered' | 'hasQuota'>> {
   // Deleting last leaves more for the operator if the run is interrupted and given up.
-  const usual = plan.changes.concat(await deletionsOf(doomed));
-  const own = { root, current, changes: usual, doomed, acls: await aclPaths(tree, plan, usual) };
-  const others = later === undefined ? [] : [later];
-  for (const work of [own, ...others]) await checkPermitted(tree, work, outcome, options);
-  const limits = await readLimits(tree, [root, ...others.map((work) => work.root)]);
-  const rates = await readRates(tree, root);
-  const hasQuota = limits.some(isQuota);
-  const both = { get: (path: string) => current.get(path) ?? later?.current.get(path) };
-  const predict = async (changes: readonly PlannedChange[]): Promise<LimitFinding[]> => {
-    const all = await forecast(tree, limits, [{ ...own, changes }, ...others]);
-    let rounds: Round[] = [];
-    if (mayDelay(limits, rates)) {
-      const writing = { acls: own.acls, hasQuota, guardsExisting };
-      if (!isOneMulti) rounds = await roundsOf(tree, { ...plan, changes }, writing);
-      rounds = rounds.concat((await later?.rounds(hasQuota)) ?? []);
-    }
-    const traffic = { tree, rounds, rereads, current: both };
-    return judgeLoad({
-      limits,
-      rates,
-      traffic,
-      forecasts: isOneMulti ? all.map(withinOneMulti) : all,
-    });
+  const { tree, root, current, changes: usual } = plan;
+  const outcome = plan.command === 'mv' ? UNMOVED : UNWRITTEN;
+  await eachPaced(plan.targets, checkAclVersion);
+  const rereads = windowsOf(await confirmedZnodes(plan));
+  const doomed = plan.replaced.concat(plan.surplus);
+  const acls = await aclPaths(plan);
+  const worksOf = (changes: readonly PlannedChange[]): Work[] => {
+    const rounds: Work['rounds'] = async (hasQuota) =>
+      later?.isOneMulti ? [] : roundsOf({ ...plan, changes }, acls, hasQuota);
+    return [{ root, current, changes, doomed, acls, rereads, rounds }, ...(later ? [later] : [])];
   };
+  for (const work of worksOf(usual)) await checkPermitted(tree, work, outcome, options);
+  const limits = await readLimits(tree, later ? [root, later.root] : [root]);
   let changes = usual;
-  let findings = await predict(changes);
+  let findings = await predict(tree, limits, worksOf(usual));
   if (findings.some(mayFail)) {
     const reordered = await shrinkingFirst(usual, current);
-    const lowest = await predict(reordered);
+    const lowest = await predict(tree, limits, worksOf(reordered));
     // A plan that goes ahead although neither order fits must not delete first, and then fail.
-    if (findings.some(fails) || !lowest.some(mayFail)) {
+    if (findings.some(({ effect }) => effect === 'fails') || !lowest.some(mayFail)) {
       changes = reordered;
       findings = lowest;
     }
   }
   const notes = [...plan.notes, ...warningsOf(findings, outcome)];
-  return { ...plan, changes, notes, isReordered: changes !== usual, hasQuota };
+  return { changes, notes, isReordered: changes !== usual, hasQuota: limits.some(isQuota) };
 }
 
 /** The same check for the source of a move to another session. */
 export async function checkRemoval(
   tree: TreeClient,
-  removal: Removal,
-  outcome: string,
+  work: Work,
   options: StepOptions,
 ): Promise<void> {
-  const { root, current, rereads } = removal;
-  await checkPermitted(tree, removal, outcome, options);
-  const limits = await readLimits(tree, [root]);
-  const rates = await readRates(tree, root);
-  const forecasts = await forecast(tree, limits, [removal]);
-  const rounds = mayDelay(limits, rates) ? await removal.rounds(limits.some(isQuota)) : [];
-  const traffic = { tree, rounds, rereads, current };
-  const findings = await judgeLoad({ limits, rates, forecasts, traffic });
-  for (const note of warningsOf(findings, outcome)) options.onNote?.(note);
+  await checkPermitted(tree, work, UNMOVED, options);
+  const findings = await predict(tree, await readLimits(tree, [work.root]), [work]);
+  for (const note of warningsOf(findings, UNMOVED)) options.onNote?.(note);
+}
+
+async function predict(
+  tree: TreeClient,
+  limits: readonly Limit[],
+  works: readonly Work[],
+): Promise<LimitFinding[]> {
+  const [first, second] = works as [Work, Work?];
+  const rates = await readRates(tree, first.root);
+  const all = await forecast(tree, limits, works);
+  let rounds: Round[] = [];
+  for (const work of mayDelay(limits, rates) ? works : [])
+    rounds = rounds.concat(await work.rounds(limits.some(isQuota)));
+  const current = { get: (path: string) => first.current.get(path) ?? second?.current.get(path) };
+  const traffic = { tree, rounds, rereads: works.flatMap(({ rereads }) => rereads), current };
+  const forecasts = second?.isOneMulti ? all.map(withinOneMulti) : all;
+  return judgeLoad({ limits, rates, traffic, forecasts });
 }
 
 /** Warnings of the limits that leave no room in a subtree as it is now. */
@@ -143,10 +161,6 @@ export async function fullLimitNotes({ tree, path }: SubtreeLocation): Promise<s
 export async function mayMergeWrites({ tree, path }: SubtreeLocation): Promise<boolean> {
   const limits = await readLimits(tree, [path]);
   return !limits.some(isQuota) && !mayDelay(limits, await readRates(tree, path));
-}
-
-export function deletionsOf(doomed: readonly LiveZnode[]): Promise<PlannedChange[]> {
-  return mapPaced(doomed, ({ path, stat }) => ({ kind: 'delete', path, version: stat.version }));
 }
 
 function checkAclVersion(target: WriteTarget): void {
@@ -165,14 +179,9 @@ function mayDelay(limits: readonly Limit[], { writesPerSecond }: TenantRates): b
   return writesPerSecond !== undefined || limits.some(({ allowances }) => allowances !== undefined);
 }
 
-async function aclPaths(
-  tree: TreeClient,
-  plan: WritePlan,
-  changes: readonly PlannedChange[],
-): Promise<string[]> {
-  const updated = await mapPaced(plan.targets, (one) => (needsSetAcl(one) ? one.path : null));
-  const temporary = fitsOneRequest(tree, changes) ? [] : [...(await closedParents(changes))];
-  return updated.concat(temporary.map(({ path }) => path));
+async function aclPaths({ tree, changes, acls }: CopyPlan): Promise<string[]> {
+  const temporary = fitsOneRequest(tree, changes) ? [] : await closedParents(changes);
+  return [...acls, ...temporary].map(({ path }) => path);
 }
 
 /** Deletions, then data that shrinks, then the rest. The usage then falls, and rises to its end. */
@@ -202,10 +211,6 @@ function warningsOf(findings: readonly LimitFinding[], outcome: string): string[
       throw new SubtreeError('quotaExceeded', `${one.text}; ${outcome}. ${one.remedy}`);
   }
   return findings.map(({ text }) => text);
-}
-
-function fails({ effect }: LimitFinding): boolean {
-  return effect === 'fails';
 }
 
 function mayFail({ effect }: LimitFinding): boolean {

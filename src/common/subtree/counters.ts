@@ -6,15 +6,21 @@
 
 import { childPath } from '../base/path.ts';
 import { OPEN_ACL } from '../protocol/acl.ts';
+import { Perm } from '../protocol/constants.ts';
+import { type AclList, isOpenFor } from './acl.ts';
+import { groupsOf } from './batches.ts';
 import { unless } from './errors.ts';
+import { byPath, mapPaced } from './pace.ts';
 import { PhaseRunner, type StepOptions } from './phase-runner.ts';
-import { type PlannedChange, requestBytes, type TreeClient } from './tree.ts';
+import { probe } from './probe.ts';
+import { closedParents } from './temporary-acl.ts';
+import { type LiveZnode, type PlannedChange, requestBytes, type TreeClient } from './tree.ts';
 
 /** For all counters of one write together. */
 export const COUNTER_STEPS_MAX = 100_000;
+/** More need the user's consent. */
+export const EXTRA_WRITES_MAX = 10_000;
 const STEPS_PER_REQUEST = 500;
-/** Two changes each, so that a shared multi is no longer than a batch of data. */
-const SHARED_STEPS_MAX = 250;
 /** The leading zero tells a sequence number from a Unix time. */
 const SEQUENCE_SUFFIX = /0\d{9}$/;
 
@@ -60,7 +66,39 @@ export function planSteps(counters: readonly LowCounter[]): PlannedCounter[] {
   });
 }
 
-export function stepChanges(parent: string, steps: number): PlannedChange[] {
+export function extraWritesOf(counters: readonly PlannedCounter[]): number {
+  return counters.reduce((sum, { steps }) => sum + 2 * steps, 0);
+}
+
+/** Gives up the counters whose ACL denies a step. */
+export async function withDeniedSteps(
+  { tree, current }: { tree: TreeClient; current: ReadonlyMap<string, LiveZnode> },
+  { changes, counters }: { changes: readonly PlannedChange[]; counters: readonly PlannedCounter[] },
+): Promise<readonly PlannedCounter[]> {
+  if (extraWritesOf(counters) === 0) return counters;
+  const stepped = await byPath(counters.filter(({ steps }) => steps > 0));
+  const opened = await closedParents(changes);
+  const creations = await mapPaced(changes, (one) => (one.kind === 'create' ? one : null));
+  const created = await byPath(creations.filter(({ path }) => stepped.has(path)));
+  const refusals = new Map<AclList, Promise<unknown>>();
+  const denied = new Set<string>();
+  await new PhaseRunner({}, 'compare', null).each([...stepped.keys()], async (path) => {
+    const create = created.get(path);
+    const acl = (create ?? current.get(path))?.acl ?? [];
+    const isOpen = isOpenFor(acl, Perm.create) && isOpenFor(acl, Perm.delete);
+    if (isOpen || (create && opened.has(create))) return;
+    // A new znode's parent may not exist yet, so its ACL is tried at the top of the copy.
+    const top = creations.slice(0, create ? 1 : 0).map((one) => ({ ...one, acl, data: null }));
+    const step = stepChanges(top[0]?.path ?? path, 1);
+    if (!refusals.has(acl)) refusals.set(acl, probe(tree, [...top, ...step], 'noAuth'));
+    if (await refusals.get(acl)) denied.add(path);
+  });
+  return counters.map((one) =>
+    denied.has(one.path) ? { ...one, steps: 0, isRaised: false } : one,
+  );
+}
+
+function stepChanges(parent: string, steps: number): PlannedChange[] {
   const path = childPath(parent, '.quoll-counter');
   const step: PlannedChange[] = [
     { kind: 'create', path, data: null, acl: OPEN_ACL },
@@ -69,74 +107,49 @@ export function stepChanges(parent: string, steps: number): PlannedChange[] {
   return Array.from({ length: steps }, () => step).flat();
 }
 
-/** The multis that raise a counter. */
-function* stepBatches(
-  tree: TreeClient,
-  { path, steps }: PlannedCounter,
-): Generator<PlannedChange[], void> {
-  const fitting = Math.floor(tree.requestBytesMax / requestBytes(tree, stepChanges(path, 1)));
-  const batch = Math.max(1, Math.min(STEPS_PER_REQUEST, fitting));
-  for (let left = steps; left > 0; left -= batch) yield stepChanges(path, Math.min(left, batch));
+export function changesOfSteps(counters: readonly PlannedCounter[]): PlannedChange[] {
+  return counters.flatMap(({ path, steps }) => stepChanges(path, steps));
 }
 
-/** Counters that need only a few steps share a multi, instead of a round trip for each. */
-function groupsOf(tree: TreeClient, counters: readonly PlannedCounter[]): PlannedCounter[][] {
-  const groups: PlannedCounter[][] = [];
-  let room = 0;
-  for (const counter of counters.filter(({ steps }) => steps > 0)) {
-    const stepBytes = requestBytes(tree, stepChanges(counter.path, 1));
-    const bytes = counter.steps * Math.max(stepBytes, tree.requestBytesMax / SHARED_STEPS_MAX);
-    if (bytes > room) {
-      groups.push([]);
-      room = tree.requestBytesMax;
-    }
-    groups.at(-1)?.push(counter);
-    room -= bytes;
-  }
-  return groups;
-}
-
-/** The multis that raise these counters, unless one is denied. */
+/** The steps for each multi. Counters that need only a few share one, and save round trips. */
 export function counterBatches(
   tree: TreeClient,
   counters: readonly PlannedCounter[],
-): PlannedChange[][] {
-  return groupsOf(tree, counters).flatMap((group) => {
-    const batches = group.flatMap((counter) => [...stepBatches(tree, counter)]);
-    return group.length === 1 ? batches : [batches.flat()];
+): Promise<PlannedCounter[][]> {
+  const { requestBytesMax } = tree;
+  const stepBytes = ({ path }: Counter): number =>
+    Math.max(
+      requestBytes(tree, stepChanges(path, 1)),
+      Math.floor(requestBytesMax / STEPS_PER_REQUEST),
+    );
+  const parts = counters.flatMap((counter) => {
+    const most = Math.max(1, Math.floor(requestBytesMax / stepBytes(counter)));
+    const length = Math.ceil(counter.steps / most);
+    return Array.from({ length }, (_, i) => ({
+      ...counter,
+      steps: Math.min(most, counter.steps - i * most),
+    }));
   });
+  return groupsOf(parts, (part) => part.steps * stepBytes(part), requestBytesMax);
 }
 
-/** Returns those that an ACL or a quota denies. */
+/** Returns the paths of those that an ACL or a quota denies. */
 export async function raiseCounters(
   tree: TreeClient,
   counters: readonly PlannedCounter[],
   { signal }: StepOptions,
-): Promise<Set<PlannedCounter>> {
-  const denied = new Set<PlannedCounter>();
-  for (const group of groupsOf(tree, counters)) {
+): Promise<Set<string>> {
+  const denied = new Set<string>();
+  const commit = (parts: readonly PlannedCounter[]): Promise<void> =>
+    tree.commit(changesOfSteps(parts));
+  for (const batch of await counterBatches(tree, counters)) {
     signal?.throwIfAborted();
-    const shared = group.length > 1 && tree.commit(counterBatches(tree, group).flat());
-    if (shared && (await unless(shared, 'noNode', 'noAuth', 'quotaExceeded')) !== null) continue;
-    await new PhaseRunner({}, 'write', null).each(group, async (counter) => {
-      if (!(await raiseCounter(tree, counter, { signal }))) denied.add(counter);
+    if ((await unless(commit(batch), 'noNode', 'noAuth', 'quotaExceeded')) !== null) continue;
+    await new PhaseRunner({}, 'write', null).each(batch, async (part) => {
+      // The server may delete an empty container or TTL znode at any time.
+      const raised = unless(commit([part]), 'noNode').then(() => true);
+      if (!(await unless(raised, 'noAuth', 'quotaExceeded'))) denied.add(part.path);
     });
   }
   return denied;
-}
-
-/** Returns false if the ACL or a quota denies it. */
-async function raiseCounter(
-  tree: TreeClient,
-  counter: PlannedCounter,
-  { signal }: StepOptions,
-): Promise<boolean> {
-  for (const changes of stepBatches(tree, counter)) {
-    signal?.throwIfAborted();
-    // The server may delete an empty container or TTL znode at any time.
-    const isGone = unless(tree.commit(changes), 'noNode').then((result) => result === null);
-    const outcome = await unless(isGone, 'noAuth', 'quotaExceeded');
-    if (outcome !== false) return outcome === true;
-  }
-  return true;
 }

@@ -10,7 +10,7 @@ import { decodeRecord } from '../protocol/codec.ts';
 import { Op } from '../protocol/constants.ts';
 import { encodeMultiRequest, type MultiOp } from '../protocol/multi.ts';
 import { RULES_PATH, type SubtreeRules, type WriteRules } from '../protocol/policy.ts';
-import { stepChanges } from './counters.ts';
+import { changesOfSteps } from './counters.ts';
 import { judgeSlowFrom, judgeWriteRate, type PlannedTraffic } from './delays.ts';
 import { protocolTree } from './protocol-tree.ts';
 import type { PlannedChange } from './tree.ts';
@@ -85,7 +85,12 @@ it.each<[string, PlannedChange[][], PlannedChange[][], boolean]>([
   ['one multi that exceeds the burst', [], [creates('a', 822)], true],
   ['batches, which get half of the burst', [], [creates('a', 805), creates('b', 8)], true],
   ['a session that has grown before', [creates('a', 805)], [creates('b', 8)], true],
-  ['the steps of a counter', [creates('a', 799)], [stepChanges('/n', 23)], true],
+  [
+    'the steps of a counter',
+    [creates('a', 799)],
+    [changesOfSteps([{ path: '/n', steps: 23 }])],
+    true,
+  ],
 ])('predicts how long slowFrom holds %s', async (_, earlier, requests, isDelayed) => {
   const server = new Shared({});
   server.apply({}, { '/n': { znodes: 1_000, slowFrom: 0.8 } });

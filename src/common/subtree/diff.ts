@@ -13,8 +13,6 @@ export interface Difference {
   readonly right: Znode | null;
   /** What differs if both have it. ACLs are compared only if both sides include them. */
   readonly fields: readonly ('data' | 'acl' | 'ephemeral')[];
-  /** What the reader should know besides. */
-  readonly note?: string | undefined;
 }
 
 /**

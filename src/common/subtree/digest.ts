@@ -14,6 +14,10 @@ export function isRedacted({ scheme, id }: AclEntry): boolean {
   return scheme === 'digest' && /^[^:]*:x$/.test(id);
 }
 
+export function withoutHash(entry: AclEntry): AclEntry {
+  return entry.scheme === 'digest' ? { ...entry, id: `${userOf(entry.id)}:x` } : entry;
+}
+
 export function userOf(id: string): string {
   return id.split(':', 1)[0] ?? '';
 }

@@ -63,23 +63,32 @@ it('keeps every byte of any data', async () => {
 });
 
 it('rejects a file that is cut off at any point', async () => {
-  for (let length = 1; length < SAMPLE.trimEnd().length; length++) {
-    await expect(parse(SAMPLE.slice(0, length))).rejects.toThrow('incomplete');
+  const bytes = Buffer.from(SAMPLE.trimEnd());
+  for (let length = 1; length < bytes.length; length++) {
+    await expect(parseDump(bytes.subarray(0, length))).rejects.toThrow('incomplete');
   }
 });
 
 it.each([
-  ['"version": 1', '"version": 3', 'version 3'],
+  ['"version": 1', '"version": 3', 'line 1: the dump has version 3'],
   ['quoll-subtree', 'other', 'not a subtree dump'],
-  ['"base64"', '"data"', '/app/binary has the unknown key "data"'],
-  ['H4sA/w==', 'not base64!', 'not valid base64'],
-  ['/app/binary', '/other', '/other is outside'],
-  ['/app/binary', '/app/../x', 'no valid "path"'],
-  ['/app/binary', '/app/a/b', 'parent of /app/a/b'],
-  ['/app/binary', '/app/node-2', 'listed twice'],
-  ['anyone:r', 'anyone:q', 'Unknown perm type: q'],
-  ['"text": "1"', '"text": 1', 'not a valid string'],
-  ['"text": ""', '"text" ""', 'in line 5'],
+  ['{"format"', 'dumped\n{"format"', 'does not begin with {'],
+  ['"base64"', '\n"data"', 'line 4: /app/binary has the unknown key "data"'],
+  ['H4sA/w==', 'not base64!', 'line 3: "base64" of /app/binary is not valid base64'],
+  ['/app/binary', '/other', 'line 3: /other is outside'],
+  ['/app/binary', '/app/../x', 'line 3: znode 2 has no valid "path"'],
+  ['/app/binary', '/app/a/b', 'line 3: the parent of /app/a/b'],
+  ['/app/binary', '/app/node-2', 'line 5: /app/node-2 is listed twice'],
+  ['anyone:r', 'anyone:q', 'line 4: "acl" of /app/café: Unknown perm type: q'],
+  ['"text": "1"', '"text": 1', 'line 7: "text" of /app/node-10/live is not a valid string'],
+  ['"text": ""', '"text" ""', 'line 5: invalid JSON'],
+  ['"text": ""', '"text": secret', 'line 5: invalid JSON: Unexpected "s"'],
+  ['"text": ""', '"text": "C:\\data"', 'line 5: invalid JSON: Bad escaped'],
+  ['"text": ""', '"text": "a\nb"', 'line 5: invalid JSON: Bad control'],
+  ['"text": ""', '// "text": ""', 'line 5: invalid JSON: Expected double-quoted'],
+  ['}\n]}', '},\n]}', 'line 8: invalid JSON: Unexpected "]"'],
+  ['}\n]}', '}\n}', 'line 8: invalid JSON'],
+  ['\n]}\n', '\n]}\n\x1a', 'line 9: invalid JSON: Unexpected non-whitespace'],
 ])('rejects %s replaced by %s', async (from, to, message) => {
   await expect(parse(SAMPLE.replace(from, to))).rejects.toThrow(message);
 });
@@ -162,6 +171,9 @@ it('reports the problems of a large dump', async () => {
   await expect(parse(LARGE_TEXT.slice(0, -3))).rejects.toThrow('incomplete');
   await expect(parse(LARGE_TEXT.replace(/\n]}\n$/, ',\n]}'))).rejects.toThrow('invalid JSON');
   await expect(parse(LARGE_TEXT.replace('n-2000",', 'n-2000"'))).rejects.toThrow('line 2003');
+  await expect(parse(LARGE_TEXT.replace('n-2000', '..'))).rejects.toThrow('line 2003');
+  const latin1 = Buffer.from(LARGE_TEXT.replace('n-2000', 'é'), 'latin1');
+  await expect(parseDump(latin1)).rejects.toThrow('line 2003: the file is not UTF-8');
   await expect(parseDump(Buffer.from(LARGE_TEXT), 1_000_000)).rejects.toThrow('JSON values');
 });
 

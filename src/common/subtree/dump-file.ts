@@ -6,7 +6,8 @@ import { printable } from '../base/printable.ts';
 import { OPEN_ACL } from '../protocol/acl.ts';
 import { TIME_MS_MAX } from '../protocol/exact.ts';
 import { type AclList, entryText, parseEntry } from './acl.ts';
-import { decodeBase64, decodeDataFile, isText, lineAt } from './encoding.ts';
+import { BadDumpError, decodeDump, syntaxError, withLine, ZNODES_START } from './dump-errors.ts';
+import { decodeBase64, isText } from './encoding.ts';
 import { RAISE_HEAP, SubtreeError } from './errors.ts';
 import { eachPaced, slice, sortByPath } from './pace.ts';
 import { isPath } from './paths.ts';
@@ -28,7 +29,6 @@ const PIECE_BYTES = 65_536;
 const SEARCH_WINDOW_BYTES = 4_096;
 const CHUNK_CHARS = 65_536;
 const CLOSE_ARRAY = 0x5d;
-const ZNODES_START = /"znodes"\s*:\s*\[/;
 /** In any layout: no string contains a brace before an unescaped quote and a letter. */
 const BETWEEN_ZNODES = /,\s*\{\s*"[a-z]/;
 /** A dump in which each znode has its own ACL must not keep their texts too. */
@@ -112,10 +112,6 @@ function quoted(text: string): string {
     .replaceAll('\uFFFD', '\\ufffd');
 }
 
-function badFile(problem: string): SubtreeError {
-  return new SubtreeError('badFile', problem);
-}
-
 /** The largest dump that fits into this much heap. */
 export function dumpBytesMax(heapBytes: number): number {
   return Math.min(DUMP_BYTES_MAX, Math.floor(heapBytes / HEAP_BYTES_PER_BYTE));
@@ -126,13 +122,19 @@ export async function parseDump(
   file: FileBytes,
   heapBytes: number = Number.POSITIVE_INFINITY,
 ): Promise<Subtree> {
-  if (file.length > DUMP_BYTES_MAX) throw badFile('the file is larger than 500 MiB');
+  if (file.length > DUMP_BYTES_MAX) throw new BadDumpError('the file is larger than 500 MiB');
   const valuesMax = Math.floor(heapBytes / VALUE_HEAP_BYTES);
-  const { root, znodes } =
-    (await parseInPieces(file, valuesMax, heapBytes)) ??
-    (await subtreeOf(parseWhole(file.subarray(0, file.length), valuesMax), null, heapBytes));
-  await checkShape(root, znodes);
-  return { root, znodes };
+  const whole = (): string => decodeDump(file.subarray(0, file.length));
+  try {
+    const { root, znodes } =
+      (await parseInPieces(file, valuesMax, heapBytes)) ??
+      (await subtreeOf(parseWhole(whole(), valuesMax), null, heapBytes));
+    return { root, znodes: await sortedTree(root, znodes) };
+  } catch (error) {
+    throw error instanceof BadDumpError && error.key !== undefined
+      ? withLine(error, whole())
+      : error;
+  }
 }
 
 /** `pieces` has the entries of `znodes`, if that array was parsed apart from the rest. */
@@ -142,58 +144,66 @@ async function subtreeOf(
   heapBytes: number,
 ): Promise<Subtree> {
   const { format, version, root, znodes: entries } = fieldsIn(json, 'the file');
-  if (format !== FORMAT) throw badFile(`this is not a subtree dump: "format" is not "${FORMAT}"`);
+  if (format !== FORMAT)
+    throw new BadDumpError(`this is not a subtree dump: "format" is not "${FORMAT}"`);
   if (version !== PLAIN && version !== EXACT) {
     const problem = `the dump has version ${JSON.stringify(version)}, and this release reads versions ${PLAIN} and ${EXACT}`;
-    throw badFile(problem);
+    throw new BadDumpError(problem, 'version');
   }
-  if (typeof root !== 'string' || !isPath(root)) throw badFile('"root" is not a znode path');
-  if (!Array.isArray(entries)) throw badFile('"znodes" is not an array');
+  if (typeof root !== 'string' || !isPath(root))
+    throw new BadDumpError('"root" is not a znode path', 'root');
+  if (!Array.isArray(entries)) throw new BadDumpError('"znodes" is not an array', 'znodes');
   const znodes: Znode[] = [];
   const acls = new AclParser();
   for (const piece of pieces ?? [entries]) {
     if ((znodes.length + piece.length) * ZNODE_HEAP_BYTES > heapBytes)
-      throw badFile(`the file has too many znodes; ${RAISE_HEAP}`);
+      throw new BadDumpError(`the file has too many znodes; ${RAISE_HEAP}`);
     await eachPaced(piece, (entry) =>
       znodes.push(znodeOf(entry, znodes.length, version === EXACT, acls)),
-    );
+    ).catch((error: unknown) => {
+      if (error instanceof BadDumpError) error.znode = znodes.length;
+      throw error;
+    });
     await slice.pause();
   }
-  return { root, znodes: await sortByPath(znodes) };
+  return { root, znodes };
 }
 
 /** In natural order, each znode follows its parent or one of that parent's descendants. */
-async function checkShape(root: string, znodes: readonly Znode[]): Promise<void> {
+async function sortedTree(root: string, listed: readonly Znode[]): Promise<Znode[]> {
+  const znodes = await sortByPath(listed.slice());
+  const badZnode = (znode: Znode, problem: string): BadDumpError =>
+    new BadDumpError(problem, 'path', listed.indexOf(znode));
   /** The previous znode and its ancestors. */
   const branch: Znode[] = [];
   await eachPaced(znodes, (znode) => {
     const { path } = znode;
-    if (!isWithin(path, root)) throw badFile(`${path} is outside the root ${root}`);
-    if (path === branch.at(-1)?.path) throw badFile(`${path} is listed twice`);
+    if (!isWithin(path, root)) throw badZnode(znode, `${path} is outside the root ${root}`);
+    if (path === branch.at(-1)?.path) throw badZnode(znode, `${path} is listed twice`);
     const wanted = parentPath(path);
     while (branch.length > 0 && branch.at(-1)?.path !== wanted) branch.pop();
     const parent = branch.at(-1);
-    if (path !== root && !parent) throw badFile(`the parent of ${path} is not listed`);
-    if (parent?.isEphemeral) throw badFile(`the parent of ${path} is ephemeral`);
+    if (path !== root && !parent) throw badZnode(znode, `the parent of ${path} is not listed`);
+    if (parent?.isEphemeral) throw badZnode(znode, `the parent of ${path} is ephemeral`);
     branch.push(znode);
   });
-  if (znodes.length === 0) throw badFile(`the root ${root} is not listed`);
+  if (znodes.length === 0) throw new BadDumpError(`the root ${root} is not listed`);
+  return znodes;
 }
 
-function parseWhole(bytes: Uint8Array, valuesMax: number): unknown {
-  const text = decodeDataFile(bytes);
-  if (text.trim() === '') throw badFile('the file is empty');
+function parseWhole(text: string, valuesMax: number): unknown {
+  if (text.trim() === '') throw new BadDumpError('the file is empty');
+  if (!/^\s*\{/.test(text))
+    throw new BadDumpError('this is not a subtree dump: it does not begin with {');
   const excess = jsonExcess(text, valuesMax);
   if (excess !== null)
-    throw badFile(`the file has ${excess}${excess.endsWith('values') ? `; ${RAISE_HEAP}` : ''}`);
+    throw new BadDumpError(
+      `the file has ${excess}${excess.endsWith('values') ? `; ${RAISE_HEAP}` : ''}`,
+    );
   try {
     return JSON.parse(text);
   } catch (error) {
-    const { message } = error as SyntaxError;
-    const [, problem = message, at] = /^(.*?)(?: in JSON)? at position (\d+)/s.exec(message) ?? [];
-    const isCutOff = /end of JSON/.test(message) || Number(at) >= text.trimEnd().length;
-    if (isCutOff) throw badFile('the file is incomplete');
-    throw badFile(`invalid JSON${at ? ` in line ${lineAt(text, Number(at))}` : ''}: ${problem}`);
+    throw syntaxError(text, error as SyntaxError);
   }
 }
 
@@ -264,22 +274,29 @@ function search(
 
 function fieldsIn(value: unknown, subject: string): Fields {
   if (typeof value === 'object' && value !== null && !Array.isArray(value)) return value as Fields;
-  throw badFile(`${subject} is not a JSON object`);
+  throw new BadDumpError(`${subject} is not a JSON object`);
 }
 
 function znodeOf(entry: unknown, index: number, isExact: boolean, acls: AclParser): Znode {
   const fields = fieldsIn(entry, `znode ${index + 1}`);
   const { path, ephemeral = false } = fields;
   if (typeof path !== 'string' || !isPath(path)) {
-    throw badFile(`znode ${index + 1} has no valid "path": ${JSON.stringify(path)}`);
+    throw new BadDumpError(
+      `znode ${index + 1} has no valid "path": ${JSON.stringify(path)}`,
+      'path',
+    );
   }
   // A misspelled key would otherwise load as empty data or as the open ACL.
   const keys = isExact ? EXACT_KEYS : ZNODE_KEYS;
   const unknown = Object.keys(fields).find((key) => !keys.includes(key));
   if (unknown !== undefined) {
-    throw badFile(`${path} has the unknown key "${unknown}"; use ${keys.join(', ')}`);
+    throw new BadDumpError(
+      `${path} has the unknown key "${unknown}"; use ${keys.join(', ')}`,
+      unknown,
+    );
   }
-  if (typeof ephemeral !== 'boolean') throw badFile(`"ephemeral" of ${path} is not true or false`);
+  if (typeof ephemeral !== 'boolean')
+    throw new BadDumpError(`"ephemeral" of ${path} is not true or false`, 'ephemeral');
   const data = dataOf(fields, path);
   const acl = acls.parse(fields, path);
   if (!isExact) return { path, data, acl, isEphemeral: ephemeral };
@@ -294,11 +311,16 @@ function exactOf(fields: Fields, path: string): Pick<Znode, 'counter' | 'stat' |
     if (typeof value === 'number' && Number.isInteger(value) && value >= min && value <= max)
       return value;
     const advice = value === undefined ? '; add it, or edit a dump that was made with --plain' : '';
-    throw badFile(`"${key}" of ${path} is not an integer from ${min} to ${max}${advice}`);
+    throw new BadDumpError(
+      `"${key}" of ${path} is not an integer from ${min} to ${max}${advice}`,
+      key,
+    );
   };
   const { container = false, ttlMs } = fields;
-  if (typeof container !== 'boolean') throw badFile(`"container" of ${path} is not true or false`);
-  if (container && ttlMs !== undefined) throw badFile(`${path} has both "container" and "ttlMs"`);
+  if (typeof container !== 'boolean')
+    throw new BadDumpError(`"container" of ${path} is not true or false`, 'container');
+  if (container && ttlMs !== undefined)
+    throw new BadDumpError(`${path} has both "container" and "ttlMs"`);
   const timed = ttlMs === undefined ? undefined : { ttlMs: integer('ttlMs', 1, TTL_MS_MAX) };
   const stat = {
     version: integer('version', -INT_MAX - 1, INT_MAX),
@@ -315,11 +337,11 @@ function dataOf({ text, base64 }: Fields, path: string): Data {
     if (text === null) return null;
     if (text === undefined) return new Uint8Array();
     if (typeof text === 'string' && !/\p{Cs}/u.test(text)) return Buffer.from(text);
-    throw badFile(`"text" of ${path} is not a valid string`);
+    throw new BadDumpError(`"text" of ${path} is not a valid string`, 'text');
   }
-  if (text !== undefined) throw badFile(`${path} has both "text" and "base64"`);
+  if (text !== undefined) throw new BadDumpError(`${path} has both "text" and "base64"`);
   const data = typeof base64 === 'string' ? decodeBase64(base64) : null;
-  if (data === null) throw badFile(`"base64" of ${path} is not valid base64`);
+  if (data === null) throw new BadDumpError(`"base64" of ${path} is not valid base64`, 'base64');
   return data;
 }
 
@@ -339,18 +361,13 @@ class AclParser {
 function aclOf({ acl }: Fields, path: string): AclList | null {
   if (acl === undefined) return null;
   if (!Array.isArray(acl) || acl.some((one) => typeof one !== 'string')) {
-    throw badFile(`"acl" of ${path} is not a list such as ["world:anyone:cdrwa"]`);
+    throw new BadDumpError(`"acl" of ${path} is not a list such as ["world:anyone:cdrwa"]`, 'acl');
   }
   // Stored by 0.10.0: an empty ACL for ClickHouse Keeper's open znodes.
   if (acl.length === 0) return OPEN_ACL;
   return acl.flatMap((entry: string) =>
     parseEntry(entry, (problem) => {
-      throw badFile(`"acl" of ${path}: ${problem}`);
+      throw new BadDumpError(`"acl" of ${path}: ${problem}`, 'acl');
     }),
   );
-}
-
-/** Whether a parsed dump has versions, times and kinds. Loading it then keeps them. */
-export function isExactDump({ znodes }: Subtree): boolean {
-  return znodes[0]?.stat !== undefined;
 }

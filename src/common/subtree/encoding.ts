@@ -22,9 +22,3 @@ export function decodeDataFile(bytes: Uint8Array): string {
     throw new SubtreeError('badFile', errorOf(error).message);
   }
 }
-
-export function lineAt(text: string, offset: number): number {
-  let line = 1;
-  for (let at = text.indexOf('\n'); at >= 0 && at < offset; at = text.indexOf('\n', at + 1)) line++;
-  return line;
-}

@@ -8,7 +8,7 @@ import { ERR_GUARDED } from '../protocol/exact.ts';
  * - `conflict`: the destination has other content, or another client changed a znode
  * - `hasEphemerals`: a move would have to leave znodes behind
  * - `guarded`: an unfinished undo, copy or move guards the subtree
- * - `lowCounter`, `lostQuota`: the destination cannot get a sequence counter, or a quota
+ * - `lowCounter`, `lostKind`, `lostQuota`: a copy cannot keep a sequence counter, a TTL or a quota
  */
 export type SubtreeErrorCode =
   | keyof typeof Err
@@ -18,6 +18,7 @@ export type SubtreeErrorCode =
   | 'hasEphemerals'
   | 'guarded'
   | 'lowCounter'
+  | 'lostKind'
   | 'lostQuota';
 
 export class SubtreeError extends Error {

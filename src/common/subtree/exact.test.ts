@@ -12,13 +12,14 @@ import { startServer } from '../../entry/testing.ts';
 import { GUARD_CLIENT_SHARE, GUARDS_MAX } from '../base/limits.ts';
 import { VERSION_MIN } from '../base/znode-version.ts';
 import { GuardAction } from '../protocol/exact.ts';
-import { dumpLines, isExactDump, parseDump } from './dump-file.ts';
+import { checkPlan } from './check.ts';
+import { dumpLines, parseDump } from './dump-file.ts';
 import { SubtreeError } from './errors.ts';
 import { releaseGuards } from './guard.ts';
 import { moveSubtree } from './move.ts';
 import { sortByPath } from './pace.ts';
 import { readSubtree } from './read.ts';
-import { applyUndo, checkUndo, planUndo } from './undo.ts';
+import { applyUndo, planUndo } from './undo.ts';
 import { copySubtree, writeSubtree } from './write.ts';
 
 const server = await startServer({ config: { extendedTypesEnabled: true, enforceQuota: true } });
@@ -82,13 +83,14 @@ async function overwrite(root: string) {
 it.each([
   ['/wrap-data', { version: WRAPPED }, {}, true],
   ['/wrap-acl-once', { aversion: VERSION_MIN, perms: 29 }, {}, true],
-  ['/wrap-acl', { aversion: WRAPPED }, {}, false],
+  ['/wrap-acl', { aversion: WRAPPED }, {}, true],
   ['/wrap-unwritable', { version: WRAPPED, perms: 29 }, { perms: 29 }, false],
 ])('copies the wrapped version of %s, or says that it cannot', async (root, from, to, isExact) => {
   await createAt(root, from);
   await createAt(`${root}-copy`, to);
   expect(await overwrite(root)).toEqual(isExact ? [] : [expect.stringContaining('has wrapped')]);
-  if (isExact) expect(await exactly(zk, `${root}-copy`)).toEqual(await exactly(zk, root));
+  const { version, aversion } = await zk.exists(root);
+  if (isExact) expect(await zk.exists(`${root}-copy`)).toMatchObject({ version, aversion });
 });
 
 it('does not take a wrapped ACL version back to 0', async () => {
@@ -98,19 +100,7 @@ it('does not take a wrapped ACL version back to 0', async () => {
   expect((await zk.exists('/young-copy'))?.aversion).toBe(WRAPPED + 1);
 });
 
-it('keeps counters and versions in a plain copy, but no times or kinds', async () => {
-  await application('/plain');
-  await createAt('/plain/old', { version: 7 });
-  await copySubtree(at('/plain'), at('/plain-copy'));
-  expect(await exactly(zk, '/plain-copy')).toMatchObject({
-    '/queue': { counter: 2 ** 30 + 6 },
-    '/config': { version: 1, aversion: 1 },
-    '/old': { version: 7, ctime: (await zk.exists('/plain-copy'))?.ctime },
-    '/lease': { lifetime: undefined },
-  });
-});
-
-it('says where a plain copy cannot keep a version', async () => {
+it('says where a copy cannot keep a version', async () => {
   await build(zk, '/ids', { '/fresh': '' });
   await createAt('/ids/used', { version: 7 });
   await zk.createRecursive('/ids-denied/used', '', { acl: world(15) });
@@ -120,8 +110,8 @@ it('says where a plain copy cannot keep a version', async () => {
   await copySubtree(at('/ids'), at('/ids-old', plain(tree)), options);
   await copySubtree(at('/ids'), at('/ids-denied'), options);
   expect(notes).toEqual([
-    expect.stringMatching(/cannot set versions.* in \/ids-old\/used$/),
-    expect.stringMatching(/admin permission.* in \/ids-denied\/used$/),
+    expect.stringMatching(/cannot set versions.*: \/ids-old\/used$/),
+    expect.stringMatching(/admin permission.*: \/ids-denied\/used$/),
   ]);
 });
 
@@ -129,7 +119,7 @@ it('loads an exact dump exactly', async () => {
   const expected = await application('/dumped');
   const text = [...dumpLines(await readSubtree(tree, '/dumped'), true)].join('');
   const dump = await parseDump(Buffer.from(text));
-  await writeSubtree(dump, at('/loaded'), { exact: isExactDump(dump) });
+  await writeSubtree(dump, at('/loaded'), { exact: true });
   expect(await exactly(zk, '/loaded')).toEqual(expected);
   const bad = Buffer.from(text.replace('"counter": 5', '"counter": -5'));
   await expect(parseDump(bad)).rejects.toThrow('"counter" of /dumped is not an integer');
@@ -154,7 +144,9 @@ it('refuses a move whose counter would stay too low, and says what else differs'
   const move = (force: boolean) =>
     moveSubtree(at('/stuck'), at('/unstuck', plain(tree)), { force, onNote: (n) => notes.push(n) });
   await expect(move(false)).rejects.toMatchObject({ code: 'lowCounter' });
-  expect(notes.join()).toMatch(/version 0.*counter of \/unstuck\/queue/);
+  expect(notes.join()).toMatch(
+    /cannot set versions.*sequence counter of 1 znode.*: \/unstuck\/queue/,
+  );
   expect(await zk.exists('/unstuck')).toBeNull();
   expect(await move(true)).toMatchObject({ kept: [] });
 });
@@ -233,7 +225,9 @@ it('undoes without the admin permission: guards what it recreates, and says so i
   const plan = await planUndo(earlier, via);
   expect(plan.write.notes).toEqual([expect.stringContaining('existing znodes of /humble')]);
   const notes: string[] = [];
-  await applyUndo(via, await checkUndo(via, plan), { onNote: (note) => notes.push(note) });
+  await applyUndo(earlier, await checkPlan(plan.write, { command: 'undo' }), {
+    onNote: (note) => notes.push(note),
+  });
   expect([[...outcomes], notes]).toEqual([[-7], []]);
   expect(await zk.getAllChildrenNumber('/humble')).toBe(znodes.length - 1);
 });

@@ -6,9 +6,10 @@ import { type ExactAnnouncement, GuardAction, type GuardInfo } from '../protocol
 import { SubtreeError, unless } from './errors.ts';
 import { checkPath, rebase } from './paths.ts';
 import { PhaseRunner } from './phase-runner.ts';
+import { COMMANDS, type CopyCommand } from './rules.ts';
 import { isRecreation, type PlannedChange, type TreeClient } from './tree.ts';
 
-export const UNDO_LABEL = 'undo';
+export const UNDO_LABEL: CopyCommand = 'undo';
 /** For a guarded batch whose connection is lost, or whose request times out. */
 export const BATCH_ATTEMPTS_MAX = 5;
 
@@ -70,14 +71,14 @@ export async function releaseGuards(tree: TreeClient, root: string): Promise<str
 /** The guards of one run. */
 export class HeldGuards {
   private readonly tree: TreeClient;
-  private readonly label: string;
+  private readonly label: CopyCommand;
   /** Those of an interrupted run, which stay until the subtree is whole. */
   private readonly inherited: readonly string[];
   private held: string[] = [];
   /** The session that holds them. */
   private session: string | undefined;
 
-  constructor(tree: TreeClient, label: string, inherited: readonly string[]) {
+  constructor(tree: TreeClient, label: CopyCommand, inherited: readonly string[]) {
     this.tree = tree;
     this.label = label;
     this.inherited = inherited;
@@ -122,7 +123,7 @@ export class HeldGuards {
     if (paths.length === 0) return;
     const { tree, label } = this;
     // The application of an undone subtree is running, and would take the part for the whole.
-    const action = label === UNDO_LABEL ? GuardAction.blockAll : GuardAction.blockWrites;
+    const action = COMMANDS[label].restores ? GuardAction.blockAll : GuardAction.blockWrites;
     await new PhaseRunner({}, 'write', null).each(paths, async (path) => {
       if ((await unless(tree.guard(path, action, label), 'quotaExceeded')) === null) {
         const message = `cannot guard ${path}: this client or the ensemble has too many guards; "quoll status" lists them, and "quoll undo --release PATH" removes one`;
@@ -141,11 +142,6 @@ export class HeldGuards {
   /** For a run that has written nothing. Never rejects. */
   async withdraw(): Promise<void> {
     const isKept = (top: string): boolean => this.inherited.some((path) => isWithin(path, top));
-    for (const path of this.held.filter((one) => !isKept(one))) {
-      await this.tree.guard(path, GuardAction.release, this.label).then(
-        () => this.held.splice(this.held.indexOf(path), 1),
-        () => {},
-      );
-    }
+    await this.release(this.held.filter((one) => !isKept(one))).catch(() => {});
   }
 }

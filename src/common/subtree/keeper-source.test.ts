@@ -49,15 +49,16 @@ it('follows the counters of Keeper without creating a znode again', async () => 
     { tree: keeper(cversions), path: '/ch' },
     { tree, path: '/followed' },
   ];
-  await copySubtree(from, to, { exact: true });
+  let first: unknown;
+  await copySubtree(from, to, { exact: true, onPlan: async (plan) => (first = plan) });
   const options = {
     isSourceExact: false,
     isFromKeeper: true,
-    keepsTtls: true,
-    writesSingly: false,
+    acceptsTtls: true,
+    hasQuota: false,
   };
   const mirror = new SubtreeMirror(from, to, options);
-  await mirror.loadDestination(await mirror.readSource());
+  await mirror.start(first);
   cversions['/ch/blocks'] += 2;
   mirror.stale.add('/ch/blocks').add('/ch/log');
   expect(await mirror.update()).toBe(1);

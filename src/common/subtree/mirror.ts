@@ -1,38 +1,37 @@
 /** Keeps a destination equal to its source, given the paths that have changed on either side. */
 
 import { parentPath } from '../base/path.ts';
-import {
-  ANY_VERSION,
-  compareVersions,
-  latestVersion,
-  versionAfter,
-} from '../base/znode-version.ts';
-import { OPEN_ACL } from '../protocol/acl.ts';
-import { type AclList, isSameAcl } from './acl.ts';
-import { BATCH_CHANGES, batchesOf } from './batches.ts';
+import { Perm } from '../protocol/constants.ts';
+import type { Stat } from '../protocol/records.ts';
+import { versionsAfter, type WriteTarget } from './changes.ts';
+import { type Comparison, canBecome, compare, targetOf } from './compare.ts';
 import { isRedacted } from './digest.ts';
-import { ConcurrentWriteError, hasCode, isInDoubt, SubtreeError, unless } from './errors.ts';
+import { ConcurrentWriteError, hasCode, SubtreeError, unless } from './errors.ts';
 import { keeperCounterOf } from './keeper-source.ts';
+import { overlapError } from './overlap.ts';
 import { byPath, eachPaced, mapPaced, sortByPath } from './pace.ts';
-import { isReserved, rebase } from './paths.ts';
+import { absolutePath, isReserved, rebase, somePaths } from './paths.ts';
 import { PhaseRunner } from './phase-runner.ts';
-import { findZnode, isLeftOut, isSameData, type ReadOptions, readSubtree } from './read.ts';
-import type { LiveZnode, PlannedChange, Stamps, SubtreeLocation, Znode } from './tree.ts';
-import { aclVersionSteps, needsWrap, wrappingWrites } from './version-wrap.ts';
+import type { CopyPlan } from './plan.ts';
+import { findZnode, isLeftOut, type ReadOptions, readSubtree } from './read.ts';
+import type { CopyChoices } from './rules.ts';
+import type { LiveZnode, Stamps, SubtreeLocation } from './tree.ts';
+import { applyRound } from './write.ts';
 
 /** The server removes containers and TTL znodes by itself, which can fail a round or two. */
 const CONFLICTS_MAX = 5;
-/** Batches in flight. */
-export const MIRROR_WINDOW = 2;
 
-/** A znode of the destination, under the path of its source. */
-interface Copy extends Znode {
-  readonly stat: Stamps;
+export const FOLLOWING: CopyChoices = { command: 'cp --follow', existing: 'overwrite' };
+
+/** A znode of the destination, as it was read or as the mirror has written it. */
+interface Copy extends LiveZnode {
   counter: number;
 }
 
-/** A path of the source, with what it has now. */
-interface Wanted {
+type Stamped = { readonly stat: Stamps } | null | undefined;
+
+/** A path, with what it has now. */
+interface Found {
   readonly path: string;
   readonly znode: LiveZnode | null;
 }
@@ -40,42 +39,32 @@ interface Wanted {
 export interface SubtreeMirrorOptions extends ReadOptions {
   readonly isSourceExact: boolean;
   readonly isFromKeeper: boolean;
-  readonly keepsTtls: boolean;
-  /** The destination has a quota, which a multi could overshoot. */
-  readonly writesSingly: boolean;
+  readonly acceptsTtls: boolean;
+  readonly hasQuota: boolean;
+  readonly onLoss?: (note: string) => void;
 }
 
-/** The writes of one round. */
-interface Round {
-  readonly changes: PlannedChange[];
-  /** The ACLs to set after the changes, each with the version that it expects. */
-  readonly acls: { readonly path: string; readonly acl: AclList; readonly aversion: number }[];
-  /** Raises the ACL versions that have wrapped when the ACLs were set. */
-  readonly afterAcls: PlannedChange[];
-  /** What the changed paths had before. */
-  readonly before: Map<string, Copy | undefined>;
-}
-
+/** Unless a member says otherwise, its paths are those of the destination. */
 export class SubtreeMirror {
-  /** The paths to read again. The caller adds those that change in the source. */
+  /** The source's paths to read again. The caller adds those that change. */
   readonly stale: Set<string> = new Set();
   /** The source's ephemeral znodes, which are not copied. */
   readonly ephemerals: Set<string> = new Set();
   private readonly from: SubtreeLocation;
   private readonly to: SubtreeLocation;
-  private readonly options: SubtreeMirrorOptions;
+  private readonly options: SubtreeMirrorOptions & CopyChoices;
   /** What the destination has, unless another client has written to it. */
   private copies = new Map<string, Copy>();
   private readonly children = new Map<string, Set<string>>();
-  /** A round that failed, and may be partly applied. */
-  private failed: Round | null = null;
+  /** What the paths of a round had before it, if it has failed and may be partly applied. */
+  private failed: Map<string, Copy | undefined> | null = null;
   private conflicts = 0;
   private rootCzxid = -1;
 
   constructor(from: SubtreeLocation, to: SubtreeLocation, options: SubtreeMirrorOptions) {
     this.from = from;
     this.to = to;
-    this.options = options;
+    this.options = { ...options, ...FOLLOWING };
   }
 
   get size(): number {
@@ -86,57 +75,63 @@ export class SubtreeMirror {
     return this.readAll(this.from);
   }
 
-  /**
-   * Reads the whole destination, and fails if it is not as expected. After `wasInUse`, the first
-   * copy has the source's paths, but some znodes keep their old times and versions.
-   */
-  async loadDestination(
-    expected: readonly LiveZnode[] | 'written',
-    wasInUse = false,
-  ): Promise<readonly LiveZnode[]> {
-    if (expected === 'written') await this.settle();
-    const read = await this.readAll(this.to);
-    const znodes =
-      this.from.path === this.to.path
-        ? read
-        : await mapPaced(read, (znode) => ({ ...znode, path: this.sourcePath(znode.path) }));
-    if (expected === 'written') await this.checkWritten(znodes);
-    else {
-      const found = await byPath(znodes);
-      await this.checkFirstCopy(expected, found, wasInUse);
-      this.copies = found;
-      this.children.clear();
-      await eachPaced(znodes, ({ path }) => this.link(path));
-    }
+  /** Reads the destination, and fails unless it is what the first copy has made it. */
+  async start({ targets, skippedEphemerals }: CopyPlan): Promise<readonly LiveZnode[]> {
+    for (const path of skippedEphemerals) this.ephemerals.add(path);
+    const znodes = await this.readAll(this.to);
+    this.copies = await byPath(znodes);
+    await eachPaced(znodes, ({ path }) => this.link(path));
+    const unexpected = new Set(this.copies.keys());
+    await eachPaced(targets, ({ path, stat, lifetime, current }) => {
+      const copy = this.copies.get(path);
+      unexpected.delete(path);
+      if (path.length <= this.to.path.length || (copy === undefined && lifetime)) return;
+      // Without the admin permission, an existing znode keeps a lower version.
+      if (current ? !copy : !isSameZnode(copy, stat && { stat })) throw this.foreignWrite(path);
+    });
+    for (const path of unexpected) throw this.foreignWrite(path);
     this.rootCzxid = znodes[0]?.stat.czxid ?? -1;
     return znodes;
   }
 
-  /** Fails if another client has written to one of these paths of the destination. */
+  /** Fails if another client has written to one of these paths. */
   async verify(paths: Iterable<string>): Promise<void> {
     await this.settle();
-    const own = await mapPaced(paths, (path) =>
-      isReserved(this.to.tree, path) ? null : this.sourcePath(path),
+    const own = await mapPaced(paths, (path) => (isReserved(this.to.tree, path) ? null : path));
+    await new PhaseRunner(this.options, 'compare', null).each(
+      withParents(own, this.to),
+      async (path) => this.checkCopy(path, await this.readCopy(path)),
     );
-    await new PhaseRunner(this.options, 'compare', null).each(this.withParents(own), async (path) =>
-      this.checkCopy(path, await this.readCopy(path)),
-    );
+  }
+
+  /** The application is stopped meanwhile, so this builds no index unless a znode is missing. */
+  async verifyAll(): Promise<void> {
+    await this.settle();
+    const znodes = await this.readAll(this.to);
+    await eachPaced(znodes, (znode) => {
+      this.checkCopy(znode.path, znode);
+      this.copies.set(znode.path, znode);
+    });
+    this.rootCzxid = znodes[0]?.stat.czxid ?? -1;
+    if (znodes.length === this.copies.size) return;
+    const found = await byPath(znodes);
+    await eachPaced(this.copies.keys(), (path) => found.has(path) || this.checkCopy(path, null));
   }
 
   /** Copies the stale paths. Returns the number of znodes written. */
   async update(): Promise<number> {
     await this.settle();
-    const { tree } = this.from;
-    const paths = this.withParents(this.stale).filter(
-      (one) => !isLeftOut(tree, this.from.path, one),
+    const { from } = this;
+    const paths = withParents(this.stale, from).filter(
+      (at) => !isLeftOut(from.tree, from.path, at),
     );
     this.stale.clear();
     try {
-      const wanted: Wanted[] = [];
+      const read: Found[] = [];
       await new PhaseRunner(this.options, 'read', null).each(paths, async (path) =>
-        wanted.push({ path, znode: await this.readOriginal(path) }),
+        read.push({ path, znode: await this.readOriginal(path) }),
       );
-      return await this.write(await sortByPath(wanted));
+      return await this.write(await sortByPath(read));
     } catch (error) {
       for (const path of paths) this.stale.add(path);
       throw error;
@@ -148,21 +143,21 @@ export class SubtreeMirror {
     await this.settle();
     this.ephemerals.clear();
     let copied = 0;
-    const wanted = await mapPaced(source, (znode): Wanted => {
-      if (this.copies.has(znode.path)) copied++;
-      return { path: znode.path, znode };
+    const changed = await mapPaced(source, (znode): Found | null => {
+      const copy = this.copies.get(this.copyPath(znode.path));
+      if (copy !== undefined) copied++;
+      return copy && isCurrent(copy, znode) ? null : { path: znode.path, znode };
     });
-    if (copied === this.copies.size) return this.write(wanted);
+    if (copied === this.copies.size) return this.write(changed);
     const found = await byPath(source);
     const gone = await mapPaced(this.copies.keys(), (path) =>
-      found.has(path) ? null : { path, znode: null },
+      found.has(this.sourcePath(path)) ? null : { path: this.sourcePath(path), znode: null },
     );
-    return this.write(wanted.concat(gone));
+    return this.write(await sortByPath(changed.concat(gone)));
   }
 
   private async readAll({ tree, path }: SubtreeLocation): Promise<readonly LiveZnode[]> {
-    const options = { ...this.options, acl: this.options.acl !== false };
-    return (await unless(readSubtree(tree, path, options), 'noNode'))?.znodes ?? [];
+    return (await unless(readSubtree(tree, path, this.options), 'noNode'))?.znodes ?? [];
   }
 
   private sourcePath(path: string): string {
@@ -173,31 +168,22 @@ export class SubtreeMirror {
     return rebase(path, this.from.path, this.to.path);
   }
 
-  private async readOriginal(path: string): Promise<LiveZnode | null> {
+  private async readOriginal(sourcePath: string): Promise<LiveZnode | null> {
     const { acl = true, isSourceExact, isFromKeeper } = this.options;
-    const znode = await findZnode(this.from.tree, path, acl, isSourceExact);
+    const znode = await findZnode(this.from.tree, sourcePath, acl, isSourceExact);
     if (znode === null || !isFromKeeper) return znode;
     // The copy's counter may come from the names of its children, which are not read here.
-    const copy = this.copies.get(path);
+    const copy = this.copies.get(this.copyPath(sourcePath));
     const least = copy?.stat.ctime === znode.stat.ctime ? copy.counter : 0;
     return { ...znode, counter: Math.max(keeperCounterOf(znode.stat), least) };
   }
 
   private readCopy(path: string): Promise<LiveZnode | null> {
-    return findZnode(this.to.tree, this.copyPath(path), this.options.acl !== false, true);
-  }
-
-  /** A create or delete changes the parent's counter, which has no event of its own. */
-  private withParents(paths: Iterable<string>): string[] {
-    const all = new Set(paths);
-    for (const path of [...all]) if (path !== this.from.path) all.add(parentPath(path));
-    return [...all];
+    return findZnode(this.to.tree, path, this.options.acl !== false, true);
   }
 
   private foreignWrite(path: string): ConcurrentWriteError {
-    return new ConcurrentWriteError(
-      `another client wrote to ${this.copyPath(path)} in the destination`,
-    );
+    return new ConcurrentWriteError(`another client wrote to ${path} in the destination`);
   }
 
   private checkCopy(path: string, found: LiveZnode | null): void {
@@ -205,43 +191,12 @@ export class SubtreeMirror {
     if (found === null && copy === undefined) return;
     if (found === null && copy?.lifetime !== undefined) {
       this.forget(path);
-      this.stale.add(path);
+      this.stale.add(this.sourcePath(path));
       return;
     }
-    const isCounted = this.copyPath(path) === '/' || (found?.counter ?? 0) <= (copy?.counter ?? 0);
+    const isCounted = path === '/' || (found?.counter ?? 0) <= (copy?.counter ?? 0);
     if (!isSameZnode(found, copy) || found?.stat.aversion !== copy?.stat.aversion || !isCounted)
       throw this.foreignWrite(path);
-  }
-
-  /** The application is stopped meanwhile, so this builds no index unless a znode is missing. */
-  private async checkWritten(znodes: readonly LiveZnode[]): Promise<void> {
-    await eachPaced(znodes, (znode) => {
-      this.checkCopy(znode.path, znode);
-      this.copies.set(znode.path, znode);
-    });
-    if (znodes.length === this.copies.size) return;
-    const found = await byPath(znodes);
-    await eachPaced(this.copies.keys(), (path) => found.has(path) || this.checkCopy(path, null));
-  }
-
-  private async checkFirstCopy(
-    source: readonly LiveZnode[],
-    found: ReadonlyMap<string, LiveZnode>,
-    wasInUse: boolean,
-  ): Promise<void> {
-    const copied = await byPath(await mapPaced(source, (one) => (one.isEphemeral ? null : one)));
-    await eachPaced(found.values(), (copy) => {
-      const { path } = copy;
-      const znode = copied.get(path);
-      if (
-        path !== this.from.path &&
-        (znode === undefined || !(wasInUse || isSameZnode(copy, znode)))
-      )
-        throw this.foreignWrite(path);
-    });
-    await eachPaced(copied.values(), ({ path, lifetime }) => {
-      if (!found.has(path) && lifetime === undefined) throw this.foreignWrite(path);
-    });
   }
 
   /** Finds out how far a failed round got. */
@@ -249,12 +204,12 @@ export class SubtreeMirror {
     const { failed } = this;
     if (failed === null) return;
     await this.to.tree.sync();
-    const read: Wanted[] = [];
-    const paths = this.withParents(failed.before.keys());
+    const read: Found[] = [];
+    const paths = withParents(failed.keys(), this.to);
     await new PhaseRunner(this.options, 'compare', null).each(paths, async (path) => {
       const znode = await this.readCopy(path);
       const after = this.copies.get(path);
-      const states = [after, failed.before.has(path) ? failed.before.get(path) : after];
+      const states = [after, failed.has(path) ? failed.get(path) : after];
       const mayBeGone = states.some(
         (one) => !one || one.lifetime || one.stat.ctime !== after?.stat.ctime,
       );
@@ -264,135 +219,102 @@ export class SubtreeMirror {
     });
     for (const { path, znode } of read) {
       if (znode === null) this.forget(path);
-      else this.remember({ ...znode, path });
-      this.stale.add(path);
+      else this.remember(znode);
+      this.stale.add(this.sourcePath(path));
     }
     this.failed = null;
   }
 
-  /** `wanted` has parents before their children. */
-  private async write(wanted: readonly Wanted[]): Promise<number> {
-    const { tree } = this.to;
-    const { writesSingly } = this.options;
-    const round: Round = { changes: [], acls: [], afterAcls: [], before: new Map() };
-    await eachPaced(wanted, (one) => this.plan(one, round));
+  /** Plans these paths of the source again, and writes them. Parents come before children. */
+  private async write(read: readonly Found[]): Promise<number> {
+    const { options } = this;
+    const { targets, current } = await this.sidesOf(read);
+    const { tree, path: root } = this.to;
+    const to = { ...options, tree, root, current, hasExactWrites: true };
+    const round = await compare(targets, to, options);
+    if (round.lostTtls.size > 0)
+      options.onLoss?.(
+        `TTLs need extendedTypesEnabled=true on the destination, so these znodes become persistent: ${somePaths([...round.lostTtls.keys()])}`,
+      );
+    const before = await this.expect(round);
     try {
-      const batches = await batchesOf(tree, round.changes, writesSingly ? 1 : BATCH_CHANGES);
-      const runner = new PhaseRunner(this.options, 'write', null);
-      await runner.each(batches, (batch) => tree.commit(batch), {
-        window: writesSingly ? undefined : MIRROR_WINDOW,
-      });
-      await runner.each(round.acls, ({ path, acl, aversion }) => tree.setAcl(path, acl, aversion));
-      await runner.each(round.afterAcls, (change) => tree.commit([change]));
+      await applyRound({ ...round, tree, hasQuota: options.hasQuota }, options);
       this.conflicts = 0;
     } catch (error) {
-      this.failed = round;
-      if (isInDoubt(error) || !hasCode(error, 'nodeExists', 'badVersion', 'noNode', 'notEmpty'))
-        throw error;
+      this.failed = before;
+      if (!hasCode(error, 'nodeExists', 'badVersion', 'noNode', 'notEmpty')) throw error;
       if (++this.conflicts > CONFLICTS_MAX)
         throw new ConcurrentWriteError(`${error.message}; another client wrote to the destination`);
       await this.settle();
     }
-    return round.before.size;
+    return before.size;
   }
 
-  private plan({ path, znode }: Wanted, round: Round): void {
-    const isRoot = path === this.from.path;
-    let copy = this.copies.get(path);
-    if (znode?.isEphemeral) this.ephemerals.add(path);
-    else this.ephemerals.delete(path);
-    if (znode === null || znode.isEphemeral) {
-      if (copy !== undefined) this.planRemoval(path, round);
-      return;
-    }
-    this.checkSource(znode);
-    // The root may be a chroot that an administrator has made, so it is only ever raised.
-    if (copy !== undefined && !isRoot && !canBecome(copy, znode)) {
-      this.planRemoval(path, round);
-      copy = undefined;
-    }
-    if (copy !== undefined) this.planUpdate(copy, znode, round);
-    else if (isRoot || this.copies.has(parentPath(path))) this.planCreation(znode, round);
-    // The reads were at different times. The next round has the parent.
-    else this.stale.add(path).add(parentPath(path));
+  /** The part of the source and of the destination that the planner must see for these paths. */
+  private async sidesOf(
+    read: readonly Found[],
+  ): Promise<{ targets: WriteTarget[]; current: Map<string, Copy> }> {
+    const targets = new Map<string, WriteTarget>();
+    const current = new Map<string, Copy>();
+    // Only the server denies a write: with fewer permissions, the copy could not stay equal.
+    const add = (path: string): unknown =>
+      current.set(path, { ...(this.copies.get(path) as Copy), perms: Perm.all });
+    await eachPaced(read, ({ path: sourcePath, znode }) => {
+      const path = this.copyPath(sourcePath);
+      const isRoot = path === this.to.path;
+      const copy = this.copies.get(path);
+      if (znode?.isEphemeral) this.ephemerals.add(sourcePath);
+      else this.ephemerals.delete(sourcePath);
+      const target =
+        znode && !znode.isEphemeral && targetOf(this.checked(znode), path, this.options);
+      if (copy !== undefined && !current.has(path)) {
+        const paths = [path];
+        // A znode goes with its descendants, which may exist again below a new one.
+        if (!target || !(isRoot || canBecome(copy, target)))
+          for (const at of paths)
+            for (const child of this.children.get(at) ?? []) paths.push(child);
+        paths.forEach(add);
+        for (const at of paths.slice(1)) this.stale.add(this.sourcePath(at));
+      }
+      if (!target) return;
+      const parent = parentPath(path);
+      if (isRoot || targets.has(parent) || (this.copies.has(parent) && !current.has(parent)))
+        targets.set(path, target);
+      // The reads were at different times. The next round has the parent.
+      else this.stale.add(sourcePath).add(parentPath(sourcePath));
+    });
+    return { targets: [...targets.values()], current };
   }
 
-  private checkSource({ path, acl, stat }: LiveZnode): void {
-    const absolute = ({ tree }: SubtreeLocation, one: string): string =>
-      rebase(one, '/', tree.chroot || '/');
+  private checked(znode: LiveZnode): LiveZnode {
+    const { path, acl, stat } = znode;
     if (
       stat.czxid === this.rootCzxid &&
       path !== this.from.path &&
-      absolute(this.from, path) === absolute(this.to, this.to.path)
+      absolutePath(this.from.tree, path) === absolutePath(this.to.tree, this.to.path)
     )
-      throw new SubtreeError('badArguments', 'the source and the destination overlap');
-    if (acl?.some(isRedacted))
-      throw new SubtreeError(
-        'noAuth',
-        `the ACL of ${path} hides its password hashes from this user`,
+      throw overlapError();
+    if (this.options.acl === false || !acl?.some(isRedacted)) return znode;
+    throw new SubtreeError('noAuth', `the ACL of ${path} hides its password hashes from this user`);
+  }
+
+  /** Records the result of a round, and returns what the paths that it writes had before. */
+  private async expect(round: Comparison): Promise<Map<string, Copy | undefined>> {
+    const before = new Map<string, Copy | undefined>();
+    for (const writes of [round.changes, round.acls])
+      await eachPaced<{ path: string }>(writes, ({ path }) =>
+        before.set(path, this.copies.get(path)),
       );
-  }
-
-  private planCreation(znode: LiveZnode, round: Round): void {
-    const { path, data, acl, counter, stat } = znode;
-    const isRefused = !this.options.keepsTtls && znode.lifetime && 'ttlMs' in znode.lifetime;
-    const lifetime = isRefused ? undefined : znode.lifetime;
-    const exact = { counter, stat, advancesParent: path === this.from.path };
-    this.note(path, round);
-    round.changes.push({
-      kind: 'create',
-      path: this.copyPath(path),
-      data,
-      acl: acl ?? OPEN_ACL,
-      lifetime,
-      exact,
+    await eachPaced(round.replaced, ({ path }) => this.forget(path));
+    await eachPaced(round.targets, (target) => {
+      if (!before.has(target.path)) return;
+      this.remember(resultOf(target));
+      // The server keeps a counter at or above the number of children.
+      const parent = target.current ? undefined : this.copies.get(parentPath(target.path));
+      if (parent && parent.counter < (this.children.get(parent.path)?.size ?? 0)) parent.counter++;
     });
-    this.remember({ ...znode, lifetime });
-    // The server keeps a counter at or above the number of children.
-    const parent = path === this.from.path ? undefined : this.copies.get(parentPath(path));
-    if (parent && parent.counter < (this.children.get(parent.path)?.size ?? 0)) parent.counter++;
-  }
-
-  private planUpdate(copy: Copy, znode: LiveZnode, round: Round): void {
-    const { data, acl, stat } = znode;
-    const setsData = !isSameData(copy.data, data);
-    const counter = Math.max(copy.counter, znode.counter);
-    const current = copy.stat.version;
-    const version = latestVersion(setsData ? versionAfter(current) : current, stat.version);
-    const aclState = acl === null ? 'unknown' : hasOtherAcl(copy, znode) ? 'differs' : 'same';
-    const steps = aclVersionSteps(copy.stat.aversion, stat.aversion, aclState);
-    const aversion = steps.result;
-    if (counter === copy.counter && version === current && aversion === copy.stat.aversion) return;
-    const path = this.copyPath(copy.path);
-    const exact = { counter, stat: { ...stat, version, aversion: steps.raised } };
-    this.note(copy.path, round);
-    const { changes } = round;
-    if (needsWrap(current, version)) changes.push(...wrappingWrites(path, data, current, exact));
-    else if (setsData) changes.push({ kind: 'set', path, data, version: current, exact });
-    else changes.push({ kind: 'raise', path, exact });
-    const updated = { ...copy, data, acl, counter, stat: { ...copy.stat, version, aversion } };
-    this.remember(updated);
-    if (steps.setsAcl) round.acls.push({ path, acl: acl ?? OPEN_ACL, aversion: steps.raised });
-    if (steps.raisesAgain)
-      round.afterAcls.push({ kind: 'raise', path, exact: { counter, stat: updated.stat } });
-  }
-
-  private planRemoval(top: string, round: Round): void {
-    const paths = [top];
-    for (const path of paths) for (const child of this.children.get(path) ?? []) paths.push(child);
-    for (const path of paths.reverse()) {
-      if (this.copyPath(path) === '/') continue;
-      const version = this.copies.get(path)?.stat.version;
-      this.note(path, round);
-      round.changes.push({ kind: 'delete', path: this.copyPath(path), version });
-      this.forget(path);
-      // It may exist below a new znode at the top.
-      if (path !== top) this.stale.add(path);
-    }
-  }
-
-  private note(path: string, { before }: Round): void {
-    if (!before.has(path)) before.set(path, this.copies.get(path));
+    await eachPaced(round.surplus, ({ path }) => this.forget(path));
+    return before;
   }
 
   private remember(copy: Copy): void {
@@ -401,7 +323,7 @@ export class SubtreeMirror {
   }
 
   private link(path: string): void {
-    if (path === this.from.path) return;
+    if (path === this.to.path) return;
     const siblings = this.children.get(parentPath(path)) ?? new Set();
     this.children.set(parentPath(path), siblings.add(path));
   }
@@ -414,37 +336,31 @@ export class SubtreeMirror {
   }
 }
 
-function isSameZnode(a: Copy | null, b: Copy | undefined): boolean {
-  return a !== null && a.stat.ctime === b?.stat.ctime && a.stat.version === b.stat.version;
+/** A create or delete changes the parent's counter, which has no event of its own. */
+function withParents(paths: Iterable<string>, { path: root }: SubtreeLocation): string[] {
+  const all = new Set(paths);
+  for (const path of [...all]) if (path !== root) all.add(parentPath(path));
+  return [...all];
 }
 
-function hasOtherAcl(copy: Copy, { acl }: LiveZnode): boolean {
-  return acl !== null && copy.acl !== null && !isSameAcl(acl, copy.acl);
+function isSameZnode(a: Stamped, b: Stamped): boolean {
+  return Boolean(a) && a?.stat.ctime === b?.stat.ctime && a?.stat.version === b?.stat.version;
 }
 
-/** False if only a new copy can get the source's ACL version. */
-function reachesAclVersion(copy: Copy, znode: LiveZnode): boolean {
-  const current = copy.stat.aversion;
-  const wanted = znode.stat.aversion;
-  const setsAcl = hasOtherAcl(copy, znode);
-  // A setACL can neither require nor produce -1.
-  if (setsAcl && (current === ANY_VERSION || wanted === ANY_VERSION)) return false;
-  if (znode.acl === null && needsWrap(current, wanted)) return false;
-  return compareVersions(wanted, current) >= Number(setsAcl);
+/** Spares the planner the znodes that have not changed. */
+function isCurrent(copy: Copy, znode: LiveZnode): boolean {
+  const own = copy.stat;
+  const { version, aversion } = znode.stat;
+  const isSame = own.version === version && own.aversion === aversion;
+  return isSame && copy.counter === znode.counter && !znode.isEphemeral && canBecome(copy, znode);
 }
 
-/** False if the znode was deleted and created again, because nothing can be lowered. */
-function canBecome(copy: Copy, znode: LiveZnode): boolean {
-  const { stat } = znode;
-  const hasOtherKind =
-    copy.lifetime !== undefined && JSON.stringify(copy.lifetime) !== JSON.stringify(znode.lifetime);
-  return (
-    copy.stat.ctime === stat.ctime &&
-    !copy.isEphemeral &&
-    !hasOtherKind &&
-    compareVersions(stat.version, copy.stat.version) >=
-      Number(!isSameData(copy.data, znode.data)) &&
-    reachesAclVersion(copy, znode) &&
-    copy.counter <= Math.max(znode.counter, stat.numChildren)
-  );
+/** The source is live, so a target has its whole stat. */
+function resultOf(target: WriteTarget): Copy {
+  const { path, data, acl, lifetime, counter = 0, current } = target;
+  if (current === null)
+    return { path, data, acl, isEphemeral: false, lifetime, counter, stat: target.stat as Stat };
+  const { version, acl: steps } = versionsAfter(target, current);
+  const stat = { ...current.stat, version, aversion: steps.result };
+  return { ...current, data, acl, counter: Math.max(current.counter, counter), stat };
 }

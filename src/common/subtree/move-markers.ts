@@ -8,6 +8,7 @@ import { childPath, nameOf } from '../base/path.ts';
 import { OPEN_ACL } from '../protocol/acl.ts';
 import { hasCode, SubtreeError, unless } from './errors.ts';
 import type { MergedReads } from './merger.ts';
+import { probe } from './probe.ts';
 import { counterOf, type LiveZnode, type PlannedChange, type TreeClient } from './tree.ts';
 
 const PREFIX = '.quoll-move-';
@@ -69,16 +70,11 @@ export class MoveMarkers {
     return this.creations.has(path);
   }
 
-  /** Tries a marker in a multi that always fails, at the second deletion if not before. */
-  async isDenied(parent: string): Promise<boolean> {
-    const deletion = this.deletion(parent);
-    try {
-      await this.tree.commit([this.creation(parent), deletion, deletion]);
-    } catch (error) {
-      if (hasCode(error, 'noAuth', 'quotaExceeded')) return true;
-      if (!hasCode(error, 'noNode', 'noChildrenForEphemerals')) throw error;
-    }
-    return false;
+  /** Throws unless the znode can have a marker. */
+  async checkAllowed(parent: string): Promise<void> {
+    const changes = [this.creation(parent), this.deletion(parent)];
+    const error = await probe(this.tree, changes, 'noAuth', 'quotaExceeded', 'guarded');
+    if (error) throw error.code === 'guarded' ? error : unmarkedError(parent, 'nothing was moved');
   }
 
   /** Marks a znode, and then compares it with what was read earlier. Only `same` may be deleted. */

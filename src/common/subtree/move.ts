@@ -1,52 +1,29 @@
 import { parentPath } from '../base/path.ts';
 import { Err } from '../protocol/constants.ts';
 import { ATOMIC_CHANGES_MAX, fitsOneRequest } from './batches.ts';
-import { needsSetAcl } from './changes.ts';
-import {
-  type Additions,
-  type CheckedPlan,
-  checkPlan,
-  checkRemoval,
-  mayMergeWrites,
-  type Removal,
-} from './check.ts';
-import { stepChanges } from './counters.ts';
+import { checkPlan, checkRemoval, mayMergeWrites, type Work } from './check.ts';
+import { changesOfSteps } from './counters.ts';
 import { ConcurrentWriteError, hasCode, requestError, SubtreeError, unless } from './errors.ts';
 import { type MergedReads, mergedCommit, mergedReads } from './merger.ts';
 import { isMarker, isStaying, MoveMarkers, unmarkedError } from './move-markers.ts';
 import { checkSeparatePaths, checkSeparateZnodes } from './overlap.ts';
 import { byPath, deepestFirst, mapPaced } from './pace.ts';
-import { checkWritable, rebase, somePaths } from './paths.ts';
+import { checkWritable, rebase, somePaths, withAncestors } from './paths.ts';
 import { PhaseRunner, type StepOptions, windowsOf } from './phase-runner.ts';
-import { planWrite, type WritePlan } from './plan.ts';
+import { type CopyPlan, planCopy } from './plan.ts';
 import { refuseEntries } from './policy.ts';
 import { QuotaTransfer } from './quotas.ts';
-import { findZnode, type ReadOptions, readSubtree } from './read.ts';
+import { findZnode, type ReadOptions, readSubtree, withAcls } from './read.ts';
+import type { WriteReport } from './report.ts';
 import { inWindows, type Round } from './rounds.ts';
 import type { LiveZnode, PlannedChange, SubtreeLocation, TreeClient } from './tree.ts';
-import {
-  type ApplyOptions,
-  announce,
-  applyPlan,
-  asConflict,
-  refuseLowCounters,
-  reportOf,
-  type WriteReport,
-} from './write.ts';
+import { applyPlan, asConflict, type WriteOptions } from './write.ts';
 
-const UNMOVED =
-  'nothing was moved (a move first writes the copy, and gives each source znode a temporary child)';
-
-export interface MoveOptions extends ReadOptions, ApplyOptions {
+export interface MoveOptions extends ReadOptions, Omit<WriteOptions, 'ephemerals'> {
   /** As for a copy. There is no `skip`, which would delete znodes that have no copy. */
   readonly existing?: 'refuse' | 'merge' | 'overwrite' | undefined;
   /** The default is `refuse`. `leave` keeps them in the source, with their ancestors. */
   readonly ephemerals?: 'refuse' | 'leave' | undefined;
-  readonly dryRun?: boolean | undefined;
-  /** As for a copy. `deleted` are the source znodes that the move will delete. */
-  readonly onPlan?: ((plan: WritePlan, deleted: readonly LiveZnode[]) => Promise<void>) | undefined;
-  /** Moves even if a counter stays too low, or a quota or policy entry cannot follow or is full. */
-  readonly force?: boolean | undefined;
 }
 
 export interface MoveReport extends WriteReport {
@@ -69,13 +46,13 @@ export async function moveSubtree(
 ): Promise<MoveReport> {
   checkSeparatePaths(from, to);
   checkWritable(from.tree, from.path);
-  const read = await unless(readSubtree(from.tree, from.path, options), 'noNode');
+  const read = await unless(readSubtree(from.tree, from.path, withAcls(options)), 'noNode');
   if (read === null) return moveRemainingQuotas(from, to, options);
   const znodes = await mapPaced(read.znodes, (znode) => (isMarker(znode) ? null : znode));
   const doomed = await deletable(znodes, options);
   if (!options.force) await refuseEntries(from.tree, from.path);
-  const planOptions = { ...options, ephemerals: 'skip', exact: true, label: 'mv' } as const;
-  const unchecked = await planWrite({ ...read, znodes }, to.tree, to.path, planOptions);
+  const copying = { ...options, ephemerals: 'skip', command: 'mv' } as const;
+  const unchecked = await planCopy({ ...read, znodes }, to, copying);
   const creations = new Map<string, number>();
   const writer = (await mayMergeWrites(from)) ? { commit: mergedCommit(from.tree) } : from.tree;
   const source = {
@@ -90,17 +67,16 @@ export async function moveSubtree(
   const multi = from.tree === to.tree ? oneMulti(source, unchecked) : null;
   const removal = await removalOf(source, from.path, znodes);
   const later = from.tree === to.tree ? removal : undefined;
-  const check = (atomic: readonly PlannedChange[] | null): Promise<CheckedPlan> =>
-    checkPlan(to.tree, unchecked, options, additionsOf(source, later, atomic));
-  if (later === undefined) await checkRemoval(from.tree, removal, UNMOVED, options);
-  const plan = await check(multi);
-  await options.onPlan?.(plan, doomed);
-  announce(plan, options);
-  if (!options.force) refuseLowCounters(plan.counters, 'nothing was moved');
+  if (later === undefined) await checkRemoval(from.tree, removal, options);
+  const plan = await checkPlan(
+    unchecked,
+    copying,
+    multi ? inOneMulti(source, removal, multi) : later,
+  );
   const quotas = new QuotaTransfer(from, to);
   await quotas.plan(options);
   const whole = { deleted: doomed.length, kept: [], revived: [] };
-  if (options.dryRun) return { ...(await reportOf(plan)), ...whole };
+  if (options.dryRun) return { ...plan.report, ...whole };
   if (from.tree !== to.tree) {
     const existing = await mapPaced(plan.targets, ({ current }) => current);
     const own = { tree: from.tree, znodes, creations };
@@ -111,16 +87,14 @@ export async function moveSubtree(
     unless(from.tree.commit([{ kind: 'delete', path }]), 'noNode'),
   );
   // Not every server reports its limits.
-  if (doomed[0] !== undefined && (await source.markers.isDenied(doomed[0].path)))
-    throw unmarkedError(doomed[0].path, 'nothing was moved');
+  if (doomed[0] !== undefined) await source.markers.checkAllowed(doomed[0].path);
   const isAtomic = multi !== null && (await moveAtomically(source, plan, multi, options));
   if (isAtomic)
     options.onProgress?.({ phase: 'delete', done: doomed.length, total: doomed.length });
-  const report = isAtomic
-    ? await reportOf(plan)
-    : await applyPlan(to.tree, multi === null ? plan : await check(null), options);
-  if (!options.force)
-    refuseLowCounters(report.counters, 'the subtree is copied, and stays in the source');
+  // Several transactions meet other limits than one does.
+  const quiet = { ...copying, onNote: undefined, onPlan: undefined };
+  const split = multi === null || isAtomic ? plan : await checkPlan(unchecked, quiet, later);
+  const report = isAtomic ? plan.report : await applyPlan(split, copying);
   await quotas.copy();
   const outcome = isAtomic ? whole : await deleteUnchanged(source, options);
   await quotas.removeUnused(options);
@@ -151,7 +125,8 @@ async function moveRemainingQuotas(
     await quotas.removeUnused(options);
   }
   const lists = { created: [], updated: [], skipped: [], skippedEphemerals: [], counters: [] };
-  return { ...lists, madePublic: [], unchanged: 0, deleted: 0, kept: [], revived: [] };
+  const others = { madePublic: [], expiring: [], surplus: [], kept: [], revived: [] };
+  return { ...lists, ...others, unchanged: 0, deleted: 0 };
 }
 
 interface Source {
@@ -172,13 +147,8 @@ function deletable(znodes: readonly LiveZnode[], options: MoveOptions): Promise<
     const message = `ephemeral znodes belong to their sessions and cannot be moved: ${somePaths(ephemerals)}`;
     throw new SubtreeError('hasEphemerals', message);
   }
-  const staying = new Set(['/']);
-  for (const path of ephemerals) addWithAncestors(staying, path);
+  const staying = withAncestors(ephemerals);
   return mapPaced(znodes, (znode) => (staying.has(znode.path) ? null : znode));
-}
-
-function addWithAncestors(paths: Set<string>, path: string): void {
-  for (let at = path; !paths.has(at); at = parentPath(at)) paths.add(at);
 }
 
 /** How the source is deleted at the least cost to its limits: with one marker at a time. */
@@ -186,7 +156,7 @@ async function removalOf(
   { markers, doomed }: Source,
   root: string,
   znodes: readonly LiveZnode[],
-): Promise<Removal> {
+): Promise<Work> {
   const levels = await deepestFirst(doomed);
   function* changes(): Generator<PlannedChange, void> {
     for (const level of levels)
@@ -204,35 +174,28 @@ async function removalOf(
   return { root, doomed, current, changes: { [Symbol.iterator]: changes }, rounds, rereads };
 }
 
-/** `later` is undefined if another session deletes the source. */
-function additionsOf(
-  { markers, doomed }: Source,
-  later: Removal | undefined,
-  multi: readonly PlannedChange[] | null,
-): Additions {
-  if (later === undefined || multi === null) return { later, outcome: UNMOVED };
+function inOneMulti({ markers, doomed }: Source, removal: Work, multi: PlannedChange[]): Work {
   const rounds = async (): Promise<Round[]> => [
     ...inWindows(doomed.map(({ path }) => markers.marking(path))),
     { requests: [multi] },
   ];
-  const atomic = { ...later, rounds, rereads: windowsOf(doomed) };
-  return { later: atomic, isOneMulti: true, outcome: UNMOVED };
+  return { ...removal, rounds, rereads: windowsOf(doomed), isOneMulti: true };
 }
 
 /** The whole move as one transaction; null if it does not fit one. */
-function oneMulti({ tree, markers, doomed }: Source, plan: WritePlan): PlannedChange[] | null {
+function oneMulti({ tree, markers, doomed }: Source, plan: CopyPlan): PlannedChange[] | null {
   if (plan.inherited.length > 0 || doomed.length > ATOMIC_CHANGES_MAX) return null;
   const changes = plan.changes.concat(
-    plan.counters.flatMap(({ path, steps }) => stepChanges(path, steps)),
+    changesOfSteps(plan.counters),
     doomed.toReversed().flatMap((znode) => markers.deletions(znode)),
   );
-  return plan.targets.some(needsSetAcl) || !fitsOneRequest(tree, changes) ? null : changes;
+  return plan.acls.length > 0 || !fitsOneRequest(tree, changes) ? null : changes;
 }
 
 /** Returns false, with nothing changed, if an ACL or a limit does not allow it in one multi. */
 async function moveAtomically(
   { reads, copies, markers, doomed, copyOf }: Source,
-  plan: WritePlan,
+  plan: CopyPlan,
   changes: readonly PlannedChange[],
   options: StepOptions,
 ): Promise<boolean> {
@@ -289,7 +252,7 @@ async function deleteUnchanged(
       if ((await findZnode(tree, path, false)) === null) return void revived.push(copyOf(path));
     }
     kept.push(path);
-    addWithAncestors(staying, path);
+    withAncestors([path], staying);
   };
   const attempt = (znode: LiveZnode, onUnmarked: () => void): Promise<void> =>
     remove(znode, onUnmarked).finally(() => markers.remove([znode.path]));

@@ -12,7 +12,7 @@ interface Side {
   readonly creations?: Map<string, number>;
 }
 
-function overlapError(): SubtreeError {
+export function overlapError(): SubtreeError {
   return new SubtreeError('badArguments', 'the source and the destination overlap');
 }
 

@@ -1,4 +1,4 @@
-import { childPath, isWithin } from '../base/path.ts';
+import { childPath, isWithin, parentPath } from '../base/path.ts';
 import { isValidPath } from '../protocol/paths.ts';
 import { SubtreeError } from './errors.ts';
 import type { TreeClient } from './tree.ts';
@@ -27,6 +27,20 @@ export function isReserved({ chroot }: TreeClient, path: string): boolean {
 export function checkWritable(tree: TreeClient, path: string): void {
   if (!isReserved(tree, path)) return;
   throw new SubtreeError('badArguments', `${path} is reserved for the servers`);
+}
+
+/** The path that a client without a chroot sees. */
+export function absolutePath({ chroot }: { readonly chroot: string }, path: string): string {
+  return rebase(path, '/', chroot || '/');
+}
+
+/** Adds the paths and their ancestors to a set that has `/`. */
+export function withAncestors(
+  paths: Iterable<string>,
+  all: Set<string> = new Set(['/']),
+): Set<string> {
+  for (const path of paths) for (let at = path; !all.has(at); at = parentPath(at)) all.add(at);
+  return all;
 }
 
 /** Names a few of the paths in a message. */

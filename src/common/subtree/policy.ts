@@ -2,20 +2,16 @@
 
 import { parentPath } from '../base/path.ts';
 import { RULES_PATH, type SubtreeRules } from '../protocol/policy.ts';
-import { SubtreeError, unless } from './errors.ts';
+import { SubtreeError } from './errors.ts';
 import { mapPaced } from './pace.ts';
-import { rebase, somePaths } from './paths.ts';
+import { absolutePath, somePaths } from './paths.ts';
 import { PhaseRunner, type StepOptions } from './phase-runner.ts';
+import { readServerJson } from './protocol-tree.ts';
 import type { TreeClient } from './tree.ts';
 
 /** Null on ZooKeeper, without a policy, and for a path that the caller may not see. */
-export async function rulesOf(tree: TreeClient, path: string): Promise<SubtreeRules | null> {
-  const absolute = tree.chroot === '' ? path : rebase(path, '/', tree.chroot);
-  const request = tree.unrooted().getData(RULES_PATH + absolute);
-  const reply = await unless(request, 'noNode', 'noAuth', 'badArguments');
-  // A real znode at that path has a zxid.
-  if (reply === null || reply.stat.czxid !== 0 || reply.data === null) return null;
-  return JSON.parse(Buffer.from(reply.data).toString()) as SubtreeRules;
+export function rulesOf(tree: TreeClient, path: string): Promise<SubtreeRules | null> {
+  return readServerJson(tree.unrooted(), RULES_PATH + absolutePath(tree, path));
 }
 
 /** Throws if the policy forbids deleting any znode of the subtree. */

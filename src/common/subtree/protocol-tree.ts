@@ -1,20 +1,14 @@
 import type { Reader } from '../base/reader.ts';
 import { ANY_VERSION } from '../base/znode-version.ts';
 import { CreateMode, Err, Op } from '../protocol/constants.ts';
-import {
-  EXACT_PATH,
-  type ExactAnnouncement,
-  GuardAction,
-  NO_VERSION,
-  NOW,
-} from '../protocol/exact.ts';
+import { EXACT_PATH, GuardAction, NO_VERSION, NOW } from '../protocol/exact.ts';
 import type { Body } from '../protocol/frames.ts';
 import type { MultiOp, MultiResult } from '../protocol/multi.ts';
 import type { RecordOf, Stat } from '../protocol/records.ts';
 import type { AclList } from './acl.ts';
 import { requestError, SubtreeError, unless } from './errors.ts';
 import { aclOfRecords, exactZnode, LISTING_FLAGS, ListingCollector } from './listing.ts';
-import { rebase } from './paths.ts';
+import { absolutePath } from './paths.ts';
 import {
   type ExactFields,
   expectsMinusOne,
@@ -86,7 +80,7 @@ export function protocolTree(
       return reply?.clientInfo?.find(({ authScheme }) => authScheme === 'ip')?.user ?? undefined;
     },
     unrooted: () => protocolTree(session, requestBytesMax, hasRemoveRecursive),
-    announcement: () => announcementOf(protocolTree(session, requestBytesMax)),
+    announcement: () => readServerJson(protocolTree(session, requestBytesMax), EXACT_PATH),
     async getExact(path) {
       const { data, stat, details } = await tree.getExact(path, false);
       return exactZnode(path, data, stat, details);
@@ -105,7 +99,7 @@ type PathRequest = { readonly path: string; readonly [field: string]: unknown };
 /** Adds the chroot to requests, and names the znode in their errors. */
 class ProtocolTree {
   private readonly session: ProtocolSession;
-  private readonly chroot: string;
+  readonly chroot: string;
 
   constructor(session: ProtocolSession, chroot: string) {
     this.session = session;
@@ -113,7 +107,7 @@ class ProtocolTree {
   }
 
   call<T extends Body>(verb: string, type: number, body: PathRequest): Promise<T> {
-    const request = this.chroot === '' ? body : { ...body, path: this.absolute(body.path) };
+    const request = this.chroot === '' ? body : { ...body, path: absolutePath(this, body.path) };
     return named(verb, body.path, this.session.call<T>(type, request));
   }
 
@@ -135,7 +129,7 @@ class ProtocolTree {
   async multiRead(reads: readonly PlannedRead[]): Promise<MultiResult['result'][]> {
     const parts = reads.map(({ type, path }) => ({
       type,
-      request: { path: this.absolute(path), watch: false },
+      request: { path: absolutePath(this, path), watch: false },
     }));
     const request = this.session.call<MultiResult[]>(Op.multiRead, parts);
     const results = await named('read', reads[0]?.path ?? '/', request);
@@ -143,7 +137,7 @@ class ProtocolTree {
   }
 
   async commit(changes: readonly PlannedChange[]): Promise<void> {
-    const parts = changes.map((change) => multiOps(change, this.absolute(change.path)));
+    const parts = changes.map((change) => multiOps(change, absolutePath(this, change.path)));
     const owners = changes.flatMap((change, index) => parts[index]?.map(() => change) ?? []);
     const request = this.session.call<MultiResult[]>(Op.multi, parts.flat());
     const results = await named('write', changes[0]?.path ?? '/', request);
@@ -166,12 +160,13 @@ class ProtocolTree {
       listing = new ListingCollector(chroot, options);
       return (page) => listing.add(page);
     };
-    const listed = session.subscribe(this.absolute(root), LISTING_FLAGS, start, options.signal);
+    const listed = session.subscribe(
+      absolutePath(this, root),
+      LISTING_FLAGS,
+      start,
+      options.signal,
+    );
     return (await named('read', root, listed)) ? listing.znodes : null;
-  }
-
-  private absolute(path: string): string {
-    return this.chroot === '' ? path : rebase(path, '/', this.chroot);
   }
 }
 
@@ -183,11 +178,12 @@ function named<T>(verb: string, path: string, request: Promise<T>): Promise<T> {
   });
 }
 
-async function announcementOf(tree: TreeClient): Promise<ExactAnnouncement | null> {
-  const reply = await unless(tree.getData(EXACT_PATH), 'noNode', 'noAuth', 'badArguments');
+/** Reads a path at which Quoll describes itself. Null on other servers. */
+export async function readServerJson<T>(tree: TreeClient, path: string): Promise<T | null> {
+  const reply = await unless(tree.getData(path), 'noNode', 'noAuth', 'badArguments');
   // A real znode at that path has a zxid.
   if (reply === null || reply.stat.czxid !== 0 || reply.data === null) return null;
-  return JSON.parse(Buffer.from(reply.data).toString()) as ExactAnnouncement;
+  return JSON.parse(Buffer.from(reply.data).toString()) as T;
 }
 
 function aclRecords(acl: AclList): RecordOf<'ACL'>[] {

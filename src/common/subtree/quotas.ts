@@ -3,9 +3,10 @@
 import { childPath, nameOf, parentPath } from '../base/path.ts';
 import { OPEN_ACL } from '../protocol/acl.ts';
 import type { SubtreeLimit } from '../protocol/policy.ts';
-import { hasCode, SubtreeError, unless } from './errors.ts';
-import { rebase } from './paths.ts';
+import { SubtreeError, unless } from './errors.ts';
+import { absolutePath, rebase } from './paths.ts';
 import { PhaseRunner, type StepOptions } from './phase-runner.ts';
+import { probe } from './probe.ts';
 import { findZnode, readSubtree } from './read.ts';
 import type { LiveZnode, PlannedChange, SubtreeLocation, TreeClient } from './tree.ts';
 
@@ -21,7 +22,7 @@ export interface SubtreeQuota {
 }
 
 function mirrorOf({ tree, path }: SubtreeLocation): string {
-  return rebase(rebase(path, '/', tree.chroot || '/'), '/', QUOTAS);
+  return rebase(absolutePath(tree, path), '/', QUOTAS);
 }
 
 /** The quotas of a subtree's znodes. A client that may not read them sees none. */
@@ -118,18 +119,15 @@ export class QuotaTransfer {
     }
     for (const quota of quotas) {
       const changes = await this.creation(quota);
-      const [first] = changes;
-      // The repeated change cannot succeed, so this only tests the permissions.
-      const tested = first && unless(to.tree.unrooted().commit([...changes, first]), 'nodeExists');
-      try {
-        await tested;
+      const error =
+        changes[0] && (await probe(to.tree.unrooted(), changes, 'noAuth', 'noNode', 'guarded'));
+      if (!error) {
         this.quotas.push(quota);
-      } catch (error) {
-        if (!hasCode(error, 'noAuth', 'noNode')) throw error;
-        const problem = `the quota of ${quota.path} cannot be set at the destination: ${error.message}`;
-        if (!force) throw new SubtreeError('lostQuota', `${problem}; nothing was written`);
-        onNote?.(problem);
+        continue;
       }
+      const problem = `the quota of ${quota.path} cannot be set at the destination: ${error.message}`;
+      if (!force) throw new SubtreeError('lostQuota', `${problem}; nothing was written`);
+      onNote?.(problem);
     }
   }
 

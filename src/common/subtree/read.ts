@@ -29,7 +29,6 @@ export interface Subtree<Z = Znode> {
   readonly znodes: readonly Z[];
   /** The source does not say which znodes are containers or have a TTL. */
   readonly hidesKinds?: boolean | undefined;
-  readonly isFromKeeper?: boolean | undefined;
   /** With `rechecks`: the znodes that changed during the read. */
   readonly changed?: readonly string[] | undefined;
 }
@@ -46,6 +45,8 @@ export interface ReadOptions extends ListOptions {
   readonly bytesMax?: number | undefined;
   /** False leaves ACLs out. */
   readonly acl?: boolean | undefined;
+  /** Accepts ACLs with hidden password hashes, for a caller that does not copy them. */
+  readonly ignoresHashes?: boolean | undefined;
   /** Finds and notes the znodes that change during a read that is not as of one zxid. */
   readonly rechecks?: boolean | undefined;
   /** Also reads a subtree that an undo has left half-restored, and warns of no guard. */
@@ -98,12 +99,17 @@ export async function readSubtree(
     guards.push(...overlapping(guardsOf(tree, await tree.announcement()), root));
   for (const note of new Set(guards.map(incompleteText))) options.onNote?.(note);
   const znodes = await mapPaced(read, (znode) => {
-    if (!znode.acl?.some(isRedacted)) return znode;
+    if (options.ignoresHashes || !znode.acl?.some(isRedacted)) return znode;
     if (options.unreadable?.add(znode.path)) return null;
     const message = `the ACL of ${znode.path} hides its password hashes from this user; authenticate with the admin permission, or leave ACLs out`;
     throw new SubtreeError('noAuth', message);
   });
   return { root, znodes: await sortByPath(znodes), hidesKinds: !isExact, ...facts };
+}
+
+/** For a side of a copy. Its preview needs the ACLs even if it leaves them out. */
+export function withAcls(options: ReadOptions): ReadOptions {
+  return { ...options, acl: true, ignoresHashes: options.acl === false };
 }
 
 async function readSingly(
@@ -126,11 +132,7 @@ async function readSingly(
     : { znodes: read, changed: [] };
   if (changed.length > 0)
     options.onNote?.(`the source changed while it was read: ${somePaths(changed)}`);
-  return {
-    znodes: isFromKeeper ? await withKeeperCounters(znodes) : znodes,
-    isFromKeeper,
-    changed,
-  };
+  return { znodes: isFromKeeper ? await withKeeperCounters(znodes) : znodes, changed };
 }
 
 /** `isExact` uses Quoll's own request, which no guard blocks. */

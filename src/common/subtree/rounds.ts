@@ -3,20 +3,13 @@
  */
 
 import { parentPath } from '../base/path.ts';
-import {
-  BATCH_CHANGES,
-  type BatchStage,
-  batchesOf,
-  commonRoot,
-  fitsOneRequest,
-  stagesOf,
-} from './batches.ts';
-import { counterBatches } from './counters.ts';
-import { unguardedText, witnessOf } from './guard.ts';
+import { BATCH_CHANGES, type BatchStage, batchesOf, fitsOneRequest, stagesOf } from './batches.ts';
+import { changesOfSteps, counterBatches } from './counters.ts';
+import { witnessOf } from './guard.ts';
 import { eachPaced } from './pace.ts';
 import { windowsOf } from './phase-runner.ts';
-import type { WritePlan } from './plan.ts';
-import type { PlannedChange, TreeClient } from './tree.ts';
+import type { CopyPlan } from './plan.ts';
+import type { PlannedChange } from './tree.ts';
 import { plannedGrowthOf } from './usage.ts';
 
 /** A multi, or a request that takes or releases a guard. One without changes sets an ACL. */
@@ -29,25 +22,19 @@ export interface Round<T = PlannedWrite> {
   readonly renewal?: readonly T[] | undefined;
 }
 
-/** How a plan is written. */
-interface Writing {
-  /** The znodes whose ACL is set afterwards. */
-  readonly acls: readonly string[];
-  readonly hasQuota: boolean;
-  readonly guardsExisting: boolean;
-}
-
+/** `acls` are the znodes whose ACL is set afterwards. */
 export async function roundsOf(
-  tree: TreeClient,
-  plan: WritePlan,
-  writing: Writing,
+  plan: CopyPlan,
+  acls: readonly string[],
+  hasQuota: boolean,
 ): Promise<Round[]> {
-  const { inherited } = plan;
-  const stages = await plannedStages(tree, plan, writing);
-  const sizes = new SubtreeSizes(inherited.concat(stages.flatMap(({ guarded }) => guarded)));
-  await eachPaced(plan.current.keys(), (path) => sizes.add(path, 1));
+  const { tree, inherited } = plan;
+  const stages = await plannedStages(plan, hasQuota);
+  const guarded = inherited.concat(stages.flatMap((stage) => stage.guarded));
+  const descendants = new Map(guarded.map((path) => [path, 0]));
+  await eachPaced(plan.current.keys(), (path) => addDescendants(descendants, path, 1));
   const guarding = (paths: readonly string[]): PlannedWrite[] =>
-    paths.map((path) => ({ guardedZnodes: sizes.of(path) }));
+    paths.map((path) => ({ guardedZnodes: descendants.get(path) ?? 0 }));
   const rounds = inWindows(guarding(inherited));
   let held = inherited;
   for (const stage of stages) {
@@ -57,19 +44,19 @@ export async function roundsOf(
       ...inWindows(guarding(next.filter((path) => !held.includes(path)))),
     );
     held = next;
-    await eachPaced(windowsOf(stage.batches, writing.hasQuota ? undefined : 1), (requests) => {
+    await eachPaced(windowsOf(stage.batches, hasQuota ? undefined : 1), (requests) => {
       const changes = requests.flat();
       for (const change of changes)
-        sizes.add(change.path, plannedGrowthOf(change, plan.current).znodes);
-      const isRetried = !writing.hasQuota && witnessOf(changes, next) !== undefined;
+        addDescendants(descendants, change.path, plannedGrowthOf(change, plan.current).znodes);
+      const isRetried = !hasQuota && witnessOf(changes, next) !== undefined;
       rounds.push({ requests, renewal: isRetried ? guarding(next) : undefined });
     });
   }
-  const steps = counterBatches(tree, plan.counters);
+  const steps = (await counterBatches(tree, plan.counters)).map(changesOfSteps);
   return rounds.concat(
     stages.length === 0 ? { requests: [plan.changes] } : [],
     inWindows(steps, 1),
-    inWindows(writing.acls.map(() => [])),
+    inWindows(acls.map(() => [])),
     inWindows(guarding(held)),
   );
 }
@@ -78,36 +65,18 @@ export function inWindows(requests: readonly PlannedWrite[], window?: number): R
   return windowsOf(requests, window).map((some) => ({ requests: some }));
 }
 
-/** Counts the descendants of some znodes. */
-class SubtreeSizes {
-  private readonly counts: Map<string, number>;
-
-  constructor(roots: readonly string[]) {
-    this.counts = new Map(roots.map((root) => [root, 0]));
-  }
-
-  of(root: string): number {
-    return this.counts.get(root) ?? 0;
-  }
-
-  add(path: string, znodes: number): void {
-    for (let at = path; at !== '/'; ) {
-      at = parentPath(at);
-      if (this.counts.has(at)) this.counts.set(at, this.of(at) + znodes);
-    }
+/** Counts them for those ancestors of the path that `counts` has. */
+function addDescendants(counts: Map<string, number>, path: string, znodes: number): void {
+  for (let at = path; at !== '/'; ) {
+    at = parentPath(at);
+    if (counts.has(at)) counts.set(at, (counts.get(at) ?? 0) + znodes);
   }
 }
 
 /** None if the plan is one multi. */
-async function plannedStages(
-  tree: TreeClient,
-  { announcement, root, changes, notes }: WritePlan,
-  { hasQuota, guardsExisting }: Writing,
-): Promise<BatchStage[]> {
+async function plannedStages(plan: CopyPlan, hasQuota: boolean): Promise<BatchStage[]> {
+  const { tree, changes, whole } = plan;
   if (fitsOneRequest(tree, changes)) return [];
   const batches = await batchesOf(tree, changes, hasQuota ? 1 : BATCH_CHANGES);
-  if (!announcement?.writes) return [{ guarded: [], batches }];
-  const whole = guardsExisting ? await commonRoot(root, changes) : undefined;
-  if (whole === undefined || notes.includes(unguardedText(whole))) return stagesOf(root, batches);
-  return [{ guarded: [whole], batches }];
+  return whole === undefined ? stagesOf(plan, batches) : [{ guarded: [whole], batches }];
 }

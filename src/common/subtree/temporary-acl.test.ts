@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { Err, Op, Perm } from '../protocol/constants.ts';
 import { protocolTree } from './protocol-tree.ts';
-import { TemporaryAcls } from './temporary-acl.ts';
+import { withTemporaryEntries } from './temporary-acl.ts';
 
 it('asks for a login if the server cannot report the address of an anonymous client', async () => {
   const rejected = { type: Op.error, err: Err.invalidACL, result: null };
@@ -11,9 +11,7 @@ it('asks for a login if the server cannot report the address of an anonymous cli
       : Promise.reject({ code: 'unimplemented' });
   const acl = [{ scheme: 'world', id: 'anyone', perms: Perm.read }];
   const creates = ['/a', '/a/b'].map((path) => ({ kind: 'create', path, data: null, acl }));
-  await expect(
-    new TemporaryAcls(protocolTree({ call }, 1_000)).open(creates),
-  ).rejects.toMatchObject({
+  await expect(withTemporaryEntries(protocolTree({ call }, 1_000), creates)).rejects.toMatchObject({
     name: 'SubtreeError',
     message: expect.stringContaining('Authenticate, or copy without the ACLs'),
   });

@@ -10,8 +10,8 @@ export type Data = Uint8Array | null;
 /** When the server deletes a znode by itself. Only Quoll reveals this of a live znode. */
 export type Lifetime = { readonly mode: 'container' } | { readonly ttlMs: number };
 
-/** The fields of a stat that an exact write sets. */
-export type Stamps = Pick<Stat, 'version' | 'aversion' | 'ctime' | 'mtime'>;
+/** A stat with at least the fields that an exact write sets. */
+export type Stamps = Partial<Stat> & Pick<Stat, 'version' | 'aversion' | 'ctime' | 'mtime'>;
 
 export interface Znode {
   readonly path: string;
@@ -67,6 +67,15 @@ export type PlannedChange =
   | ({ readonly kind: 'prune'; readonly path: string } & Pick<Stat, 'czxid' | 'mzxid' | 'pzxid'>)
   /** Fails unless this session holds the guard of the path. */
   | { readonly kind: 'check the guard of'; readonly path: string };
+
+export interface PlannedAcl {
+  readonly path: string;
+  readonly acl: AclList;
+  /** The version that it expects. */
+  readonly aversion: number;
+  /** Follows if the request makes the version wrap. */
+  readonly raise?: ExactFields | undefined;
+}
 
 export interface PlannedRead {
   readonly type: typeof Op.getData | typeof Op.getChildren;

@@ -11,22 +11,20 @@ import {
 import { connect } from '../../entry/client.ts';
 import { startServer } from '../../entry/testing.ts';
 import { GuardAction } from '../protocol/exact.ts';
+import { checkPlan } from './check.ts';
 import { ConcurrentWriteError, SubtreeError } from './errors.ts';
 import { UNDO_LABEL } from './guard.ts';
 import { readSubtree, ZNODE_HEAP_BYTES } from './read.ts';
-import {
-  applyUndo,
-  checkUndo,
-  type Earlier,
-  type EarlierZnode,
-  planUndo,
-  recreateMissing,
-  type UndoOptions,
-} from './undo.ts';
+import { applyUndo, type Earlier, type EarlierZnode, planUndo, type UndoOptions } from './undo.ts';
 
 const DATA = { '': 'root', '/a': '1', '/a/x': '2', '/b': '3' };
 const ONLY_MISSING = { onlyMissing: true };
 const world = (perms: number) => [{ scheme: 'world', id: 'anyone', perms }];
+
+async function checked(...args: Parameters<typeof planUndo>) {
+  const plan = await planUndo(...args);
+  return { ...plan, write: await checkPlan(plan.write, { command: 'undo' }) };
+}
 
 /** A server with DATA at /r, and that state as the point to return to. */
 async function setUp() {
@@ -53,10 +51,10 @@ async function setUp() {
     znodes: earlier.znodes.map((one) => (one.path === '/r/b' ? { ...one, ...change(one) } : one)),
   });
   const plan = async (options: UndoOptions = {}, source = earlier) =>
-    checkUndo(tree, await planUndo(source, tree, options));
+    checked(source, tree, options);
   const undo = async (options: UndoOptions = {}, source = earlier) => {
     const planned = await plan(options, source);
-    await applyUndo(tree, planned);
+    await applyUndo(source, planned.write, options);
     for (const { path, stat } of planned.write.targets) {
       if (stat === undefined) continue;
       const { version, aversion } = stat;
@@ -231,7 +229,7 @@ it("sends none of Quoll's own requests to ZooKeeper", async () => {
   const { zk, tree, earlier } = await setUp();
   await zk.setData('/r/b', 'wrong');
   const older = { ...plain(tree), getExact: () => Promise.reject(new Error('unknown opcode')) };
-  await applyUndo(older, await checkUndo(older, await planUndo(earlier, older)));
+  await applyUndo(earlier, (await checked(earlier, older)).write);
   expect(await contents(zk, '/r')).toEqual(DATA);
 });
 
@@ -239,13 +237,17 @@ it('counts the znodes of a transaction whose reply was lost', async () => {
   const { zk, earlier } = await setUp();
   const tree = treeOf(zk, 200);
   await zk.deleteRecursive('/r');
-  const first = await checkUndo(tree, await planUndo(earlier, tree, ONLY_MISSING));
+  const first = await checked(earlier, tree, ONLY_MISSING);
   let losses = 0;
   const commit: typeof tree.commit = async (changes) => {
     await tree.commit(changes);
     if (losses++ === 0) throw new SubtreeError('connectionLoss', 'lost');
   };
-  const { created } = await recreateMissing(earlier, { ...tree, commit }, first, ONLY_MISSING);
+  const created = await applyUndo(
+    earlier,
+    { ...first.write, tree: { ...tree, commit } },
+    ONLY_MISSING,
+  );
   expect([created, await contents(zk, '/r')]).toEqual([4, DATA]);
 });
 
@@ -281,7 +283,7 @@ it('does not expect an old ephemeral znode in the source', async () => {
 });
 
 it.each(['/r/b', '/r/new'])('writes nothing if %s changes after the plan', async (path) => {
-  const { zk, tree, plan } = await setUp();
+  const { zk, earlier, plan } = await setUp();
   await zk.setData('/r/b', 'wrong');
   await zk.create('/r/new');
   const recreate = async () => {
@@ -292,27 +294,29 @@ it.each(['/r/b', '/r/new'])('writes nothing if %s changes after the plan', async
     const planned = await plan();
     await change();
     const before = await contents(zk, '/r');
-    await expect(applyUndo(tree, planned)).rejects.toThrow(`another client changed ${path}`);
+    await expect(applyUndo(earlier, planned.write)).rejects.toThrow(
+      `another client changed ${path}`,
+    );
     expect(await contents(zk, '/r')).toEqual(before);
   }
 });
 
 it('keeps a change after the plan to a znode that it does not write', async () => {
-  const { zk, tree, plan } = await setUp();
+  const { zk, earlier, plan } = await setUp();
   await zk.setData('/r/b', 'wrong');
   const planned = await plan();
   await zk.setData('/r/a', 'theirs');
-  await applyUndo(tree, planned);
+  await applyUndo(earlier, planned.write);
   expect(await contents(zk, '/r')).toEqual({ ...DATA, '/a': 'theirs' });
 });
 
 it('plans again if a missing znode appears, and recreates only what it has shown', async () => {
-  const { zk, tree, earlier, plan } = await setUp();
+  const { zk, earlier, plan } = await setUp();
   await zk.deleteRecursive('/r/a');
   const first = await plan(ONLY_MISSING);
   await zk.create('/r/a', 'theirs');
   await zk.delete('/r/b');
-  expect(await recreateMissing(earlier, tree, first, ONLY_MISSING)).toMatchObject({ created: 1 });
+  expect(await applyUndo(earlier, first.write, ONLY_MISSING)).toBe(1);
   expect(await contents(zk, '/r')).toEqual({ '': 'root', '/a': 'theirs', '/a/x': '2' });
 });
 
@@ -320,9 +324,9 @@ it('does not count the children that raise a counter as recreated znodes', async
   const { zk, tree, withB } = await setUp();
   const [source, older] = [withB(() => ({ counter: 3 })), plain(tree)];
   for (const path of ['/r/a/x', '/r/b']) await zk.delete(path);
-  const first = await checkUndo(older, await planUndo(source, older, ONLY_MISSING));
+  const first = await checked(source, older, ONLY_MISSING);
   await zk.create('/r/a/x');
-  expect(await recreateMissing(source, older, first, ONLY_MISSING)).toMatchObject({ created: 1 });
+  expect(await applyUndo(source, first.write, ONLY_MISSING)).toBe(1);
   expect(await zk.create('/r/b/n-', '', { sequential: true })).toBe('/r/b/n-0000000003');
 });
 
@@ -337,7 +341,8 @@ it.each([
     attempts++;
     throw error;
   });
-  const recreated = recreateMissing(earlier, failing, await plan(ONLY_MISSING), ONLY_MISSING);
+  const { write } = await plan(ONLY_MISSING);
+  const recreated = applyUndo(earlier, { ...write, tree: failing }, ONLY_MISSING);
   await expect(recreated).rejects.toThrow(error.message);
   expect(attempts).toBe(expected);
 });

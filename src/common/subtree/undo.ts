@@ -5,19 +5,19 @@ import { latestVersion, versionAfter } from '../base/znode-version.ts';
 import { Perm } from '../protocol/constants.ts';
 import { commonRoot, fitsOneRequest } from './batches.ts';
 import type { WriteTarget } from './changes.ts';
-import { type CheckedPlan, checkPlan, deletionsOf } from './check.ts';
+import { type CheckedPlan, checkPlan } from './check.ts';
 import { type Difference, differingFields } from './diff.ts';
 import { ConcurrentWriteError, unless } from './errors.ts';
-import { UNDO_LABEL, unguardedText } from './guard.ts';
+import { unguardedText } from './guard.ts';
 import { byPath, eachPaced, mapPaced, sortByPath } from './pace.ts';
 import { checkWritable } from './paths.ts';
-import { PhaseRunner, type StepOptions, windowsOf } from './phase-runner.ts';
-import { planWrite, type WritePlan } from './plan.ts';
-import { findZnode, isSameData, type ReadOptions, readSubtree, ZNODE_HEAP_BYTES } from './read.ts';
+import { type CopyPlan, planCopy } from './plan.ts';
+import { isSameData, type ReadOptions, readSubtree, ZNODE_HEAP_BYTES } from './read.ts';
+import type { CopyChoices } from './rules.ts';
 import { hasTemporaryEntry } from './temporary-acl.ts';
 import { isRecreation, type LiveZnode, type Stamps, type TreeClient, type Znode } from './tree.ts';
 import { unreadableError } from './unreadable.ts';
-import { applyPlan, type WriteReport } from './write.ts';
+import { applyPlan } from './write.ts';
 
 /** Leaders' clocks differ, so a znode that seems only a little older proves nothing. */
 const SKEW_MS_MAX = 300_000;
@@ -47,22 +47,17 @@ export interface Earlier {
   readonly explained: Set<string>;
 }
 
-export interface UndoOptions extends ReadOptions {
-  /** Keeps the znodes that were created since. */
-  readonly keepsNew?: boolean | undefined;
+export interface UndoOptions extends ReadOptions, Pick<CopyChoices, 'keepsNew' | 'force'> {
   /** Only recreates the missing znodes, so that other clients may go on changing the rest. */
   readonly onlyMissing?: boolean | undefined;
   /** A missing znode for which this is false stays missing, with its descendants. */
   readonly recreates?: ((path: string) => boolean) | undefined;
 }
 
-export interface UndoPlan<P extends WritePlan = WritePlan> {
-  readonly write: P;
-  readonly onlyMissing: boolean;
+export interface UndoPlan {
+  readonly write: CopyPlan;
   /** The subtree as it is now. */
   readonly live: readonly LiveZnode[];
-  /** Children come first. */
-  readonly doomed: readonly LiveZnode[];
   /** From now to then, by absolute path. */
   readonly differences: readonly Difference[];
   /** Live ephemeral znodes that keep a znode from being restored or deleted. */
@@ -98,30 +93,18 @@ export async function planUndo(
     return onlyMissing && live ? { ...znode, stat: undefined } : withVersions(znode, live);
   });
   const ancestors = earlier.ancestors.map((znode) => withVersions(znode, undefined));
-  const planOptions = {
-    ...options,
-    existing: onlyMissing ? 'skip' : 'overwrite',
-    exact: true,
-    label: UNDO_LABEL,
-  } as const;
+  const existing = onlyMissing ? 'skip' : 'overwrite';
+  const choices = { ...options, command: 'undo', existing, keepsNew } as const;
   const known = { current, ancestors, unreadable };
-  const write = await planWrite({ root, znodes }, tree, root, planOptions, known);
-  const held = new Set(['/']);
-  for (const path of ephemerals)
-    for (let at = path; !held.has(at); at = parentPath(at)) held.add(at);
-  const isNew = ({ path }: LiveZnode): boolean => !then.has(path) && !held.has(path);
-  const doomed = await mapPaced(keepsNew ? [] : live, (znode) => (isNew(znode) ? znode : null));
-  if (unreadable.size > 0 && doomed.length === 0) await checkCreatedByUndo(unreadable, write, then);
+  const write = await planCopy({ root, znodes }, { tree, path: root }, choices, known);
+  if (unreadable.size > 0) await checkCreatedByUndo(unreadable, write, then);
   const contradictions = await mapPaced(live, (znode) =>
     contradicts(znode, then.get(znode.path), earlier) ? znode.path : null,
   );
-  const unguarded = onlyMissing ? [] : await unguardedNotes(tree, write, live, doomed);
   return {
-    write: { ...write, notes: [...write.notes, ...unguarded] },
-    onlyMissing,
+    write: onlyMissing ? write : await withWholeGuard(write, live),
     live,
-    differences: await differencesOf(write, doomed),
-    doomed: doomed.reverse(),
+    differences: await differencesOf(write),
     inTheWay: ephemerals.filter(
       (path) => then.has(path) || !(keepsNew || then.has(parentPath(path))),
     ),
@@ -135,7 +118,7 @@ export async function planUndo(
  */
 async function checkCreatedByUndo(
   unreadable: ReadonlySet<string>,
-  { changes, current, targets }: WritePlan,
+  { changes, current, targets }: CopyPlan,
   then: ReadonlyMap<string, Znode>,
 ): Promise<void> {
   if (changes.some((change) => change.kind !== 'raise' && !isRecreation(change))) return;
@@ -148,17 +131,13 @@ async function checkCreatedByUndo(
 }
 
 /** The operator must learn before confirming that the undo will be neither atomic nor guarded. */
-async function unguardedNotes(
-  tree: TreeClient,
-  { announcement, root, changes }: WritePlan,
-  live: readonly LiveZnode[],
-  doomed: readonly LiveZnode[],
-): Promise<string[]> {
+async function withWholeGuard(plan: CopyPlan, live: readonly LiveZnode[]): Promise<CopyPlan> {
+  const { tree, root, changes, hasExactWrites } = plan;
+  const whole = hasExactWrites ? await commonRoot(root, changes) : undefined;
+  if (whole === undefined) return plan;
   const locked = await mapPaced(live, ({ path, perms = 0 }) => (perms & Perm.admin ? null : path));
-  if (!announcement?.writes || locked.length === 0) return [];
-  const all = changes.concat(await deletionsOf(doomed));
-  const whole = fitsOneRequest(tree, all) ? undefined : await commonRoot(root, all);
-  return whole && locked.some((path) => isWithin(path, whole)) ? [unguardedText(whole)] : [];
+  if (!locked.some((path) => isWithin(path, whole))) return { ...plan, whole };
+  return fitsOneRequest(tree, changes) ? plan : { ...plan, notes: [unguardedText(whole)] };
 }
 
 /**
@@ -193,19 +172,13 @@ function withVersions(znode: EarlierZnode, live: LiveZnode | undefined): Znode {
 
 const NO_FIELDS: Difference['fields'] = [];
 
-async function differencesOf(
-  { targets, lostTtls }: WritePlan,
-  doomed: readonly LiveZnode[],
-): Promise<Difference[]> {
+async function differencesOf({ targets, surplus }: CopyPlan): Promise<Difference[]> {
   const differences = await mapPaced(targets, (right: WriteTarget): Difference | null => {
     const { path, current: left, action } = right;
     if (action === 'unchanged' || action === 'skip') return null;
-    if (left !== null) return { path, left, right, fields: differingFields(left, right) };
-    if (!lostTtls.has(path)) return { path, left, right, fields: NO_FIELDS };
-    const note = `persistent: its TTL of ${lostTtls.get(path)} ms needs extendedTypesEnabled=true on the server`;
-    return { path, left, right, fields: NO_FIELDS, note };
+    return { path, left, right, fields: left ? differingFields(left, right) : NO_FIELDS };
   });
-  await eachPaced(doomed, (left) =>
+  await eachPaced(surplus, (left) =>
     differences.push({ path: left.path, left, right: null, fields: NO_FIELDS }),
   );
   return sortByPath(differences);
@@ -225,90 +198,37 @@ function contradicts(
   return ctime < timeMs - SKEW_MS_MAX && !isSameTime;
 }
 
-/** Throws if the server would refuse a write of the undo. Changes nothing. */
-export async function checkUndo(
-  tree: TreeClient,
-  plan: UndoPlan,
-  options: StepOptions = {},
-): Promise<UndoPlan<CheckedPlan>> {
-  const additions = {
-    doomed: plan.doomed,
-    rereads: windowsOf(await replacedBy(plan)),
-    guardsExisting: !plan.onlyMissing,
-  };
-  return { ...plan, write: await checkPlan(tree, plan.write, options, additions) };
-}
-
-/** The live znodes that the undo changes or deletes. */
-async function replacedBy({ write, doomed }: UndoPlan): Promise<LiveZnode[]> {
-  const updated = await mapPaced(write.targets, ({ action, current }) =>
-    action === 'update' ? current : null,
-  );
-  return updated.concat(doomed);
-}
-
-/** Fails rather than replace a change that the plan has not seen. A new plan continues it. */
-export async function applyUndo(
-  tree: TreeClient,
-  plan: UndoPlan<CheckedPlan>,
-  options: StepOptions = {},
-): Promise<WriteReport> {
-  const { write, onlyMissing } = plan;
-  const znodes = await replacedBy(plan);
-  const isExact = write.announcement !== null;
-  // The operator may have taken minutes to confirm, and a version restarts with a new znode.
-  const check = async (): Promise<void> => {
-    await tree.sync();
-    await new PhaseRunner(options, 'compare', znodes.length).each(
-      znodes,
-      async ({ path, stat }) => {
-        const now = (await findZnode(tree, path, false, isExact))?.stat;
-        if (now?.mzxid !== stat.mzxid || now.aversion !== stat.aversion)
-          throw new ConcurrentWriteError(
-            `another client changed ${path} meanwhile; nothing was written`,
-          );
-      },
-    );
-  };
-  await tree.sync();
-  return applyPlan(tree, write, options, { guardsExisting: !onlyMissing, check });
-}
-
 /**
- * Applies a plan with `onlyMissing`. If another client creates one of its znodes first, or deletes
- * a parent, it plans again, but recreates nothing that the first plan did not show.
+ * Returns how many znodes it has created. With `onlyMissing`, another client may create one of them
+ * first, or delete a parent. It then plans again, but recreates nothing that `first` did not show.
  */
-export async function recreateMissing(
+export async function applyUndo(
   earlier: Earlier,
-  tree: TreeClient,
-  first: UndoPlan<CheckedPlan>,
-  options: UndoOptions,
-): Promise<{ readonly created: number; readonly counters: WriteReport['counters'] }> {
+  first: CheckedPlan,
+  options: UndoOptions = {},
+): Promise<number> {
+  const choices = { ...options, command: 'undo' } as const;
+  if (!options.onlyMissing) return (await applyPlan(first, choices)).created.length;
   let created = 0;
-  const counting: TreeClient = {
-    ...tree,
+  const tree: TreeClient = {
+    ...first.tree,
     async commit(changes) {
-      await tree.commit(changes);
+      await first.tree.commit(changes);
       // The steps of a counter create and delete a child.
       for (const { kind } of changes) created += kind === 'create' ? 1 : kind === 'delete' ? -1 : 0;
     },
   };
-  const shown = await byPath(first.differences);
-  const recreates = (path: string): boolean => shown.has(path);
-  for (let plan = first, plans = 1; ; plans++) {
+  for (let plan = { ...first, tree }, plans = 1; ; plans++) {
     // A note of a guard that stays is wrong if the next plan takes that guard over.
     const notes: string[] = [];
     try {
-      const steps = { ...options, onNote: (note: string) => notes.push(note) };
-      const { counters } = await applyUndo(counting, plan, steps);
-      return { created: plans === 1 ? first.differences.length : created, counters };
+      const report = await applyPlan(plan, { ...choices, onNote: (note) => notes.push(note) });
+      return plans === 1 ? report.created.length : created;
     } catch (error) {
       if (!(error instanceof ConcurrentWriteError) || plans === PLANS_MAX) throw error;
-      plan = await checkUndo(
-        tree,
-        await planUndo(earlier, tree, { ...options, recreates }),
-        options,
-      );
+      const shown = new Set(first.report.created);
+      const quiet = { ...choices, onNote: undefined, recreates: (path: string) => shown.has(path) };
+      plan = await checkPlan((await planUndo(earlier, tree, quiet)).write, quiet);
       notes.length = 0;
     } finally {
       for (const note of notes) options.onNote?.(note);

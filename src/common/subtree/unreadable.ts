@@ -7,9 +7,10 @@ import { isWithin, parentPath } from '../base/path.ts';
 import { Perm } from '../protocol/constants.ts';
 import type { AclList } from './acl.ts';
 import { batchesOf } from './batches.ts';
-import { hasCode, SubtreeError, unless } from './errors.ts';
+import { SubtreeError } from './errors.ts';
 import { eachPaced, mapPaced } from './pace.ts';
 import { somePaths } from './paths.ts';
+import { probe } from './probe.ts';
 import { isRecreation, type PlannedChange, type TreeClient, type Znode } from './tree.ts';
 
 /** Adds to a refusal who could do the job: the users that administer these znodes. */
@@ -59,8 +60,7 @@ export async function probeRecreations(
     isRecreation(change) ? { kind: 'delete', path: change.path } : null,
   );
   for (const batch of await batchesOf(tree, deletions)) {
-    await unless(tree.commit([...batch, ...batch.slice(0, 1)]), 'noNode').catch((error) => {
-      throw hasCode(error, 'notEmpty') ? new SubtreeError('noAuth', error.message) : error;
-    });
+    const error = await probe(tree, batch, 'noAuth', 'notEmpty');
+    if (error) throw new SubtreeError('noAuth', error.message);
   }
 }

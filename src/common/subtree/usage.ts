@@ -4,7 +4,7 @@ import { isWithin, nameOf, parentPath } from '../base/path.ts';
 import type { SubtreeLimit } from '../protocol/policy.ts';
 import type { PlannedAccess } from './access.ts';
 import { eachPaced } from './pace.ts';
-import { rebase } from './paths.ts';
+import { absolutePath } from './paths.ts';
 import { rulesOf } from './policy.ts';
 import { readQuotaUsage } from './quotas.ts';
 import type { PlannedChange, TreeClient } from './tree.ts';
@@ -73,7 +73,7 @@ export async function forecast(
   const talliesAt = lookupOf(tallies);
   for (const { changes, current } of works) {
     await eachPaced(changes, (change) => {
-      const path = absolutePath(tree, change);
+      const path = absolutePath(tree, change.path);
       const growth = plannedGrowthOf(change, current);
       const nameBytes = growth.znodes * Buffer.byteLength(nameOf(path));
       for (const { limit, now, peak } of talliesAt(path)) {
@@ -115,14 +115,10 @@ export function growthIn(
   change: PlannedChange,
   current: Pick<PlannedAccess['current'], 'get'>,
 ): Amounts {
-  const path = absolutePath(tree, change);
+  const path = absolutePath(tree, change.path);
   if (!isWithin(path, limit.path)) return { znodes: 0, bytes: 0 };
   const { znodes, bytes } = plannedGrowthOf(change, current);
   return { znodes, bytes: bytes + znodes * Buffer.byteLength(nameOf(path)) };
-}
-
-function absolutePath({ chroot }: TreeClient, { path }: PlannedChange): string {
-  return chroot === '' ? path : rebase(path, '/', chroot);
 }
 
 /** Returns a function that finds the limits that count a znode. */

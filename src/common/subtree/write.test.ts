@@ -89,11 +89,11 @@ it.each([
   expect(await diffSubtrees(source, await readSubtree(tree, to))).toEqual([]);
 });
 
-it('raises a sequence counter past the copied names, on ZooKeeper within a limit', async () => {
+it('raises the counter of a plain copy past the copied names, on ZooKeeper within a limit', async () => {
   await build(zk, '/queues', { '/a/n-0000001200': '', '/b/n-0900000000': '', '/c/1700000000': '' });
-  await copy('/queues', '/queues3');
+  await copy('/queues', '/queues3', { plain: true });
   expect(await zk.create('/queues3/b/n-', '', { sequential: true })).toMatch(/n-0900000001$/);
-  expect((await copy('/queues', '/queues2', {}, plain(tree))).counters).toEqual([
+  expect((await copy('/queues', '/queues2', { plain: true }, plain(tree))).counters).toEqual([
     { path: '/queues2/a', next: 1201, isRaised: true },
     { path: '/queues2/b', next: 900_000_001, isRaised: false },
   ]);

@@ -1,16 +1,11 @@
+/** The applier: every copy, move, load and undo sends the writes of its plan here. */
+
 import { nameOf, parentPath } from '../base/path.ts';
-import { type AclList, isSameAcl } from './acl.ts';
-import {
-  BATCH_CHANGES,
-  type BatchStage,
-  batchesOf,
-  commonRoot,
-  fitsOneRequest,
-  stagesOf,
-} from './batches.ts';
-import { needsSetAcl } from './changes.ts';
-import { type CheckedPlan, checkPlan } from './check.ts';
-import { type Counter, raiseCounters } from './counters.ts';
+import { isSameAcl } from './acl.ts';
+import { BATCH_CHANGES, type BatchStage, batchesOf, fitsOneRequest, stagesOf } from './batches.ts';
+import { type CheckedPlan, type CheckOptions, checkPlan, confirmedZnodes } from './check.ts';
+import type { Comparison } from './compare.ts';
+import { raiseCounters } from './counters.ts';
 import { isRedacted } from './digest.ts';
 import {
   ConcurrentWriteError,
@@ -20,61 +15,35 @@ import {
   type SubtreeErrorCode,
   unless,
 } from './errors.ts';
-import { makesPublic } from './exposure.ts';
 import { BATCH_ATTEMPTS_MAX, HeldGuards, unguardedText, witnessOf } from './guard.ts';
-import { eachPaced, mapPaced } from './pace.ts';
+import { sortByPath } from './pace.ts';
 import { somePaths } from './paths.ts';
 import { PhaseRunner, type StepOptions } from './phase-runner.ts';
-import { planWrite, type WritePlan, type WritePlanOptions } from './plan.ts';
-import { findZnode, type ReadOptions, readSubtree, type Subtree } from './read.ts';
-import { closedParents, TemporaryAcls } from './temporary-acl.ts';
-import type { PlannedChange, SubtreeLocation, TreeClient } from './tree.ts';
+import { planCopy } from './plan.ts';
+import { findZnode, type ReadOptions, readSubtree, type Subtree, withAcls } from './read.ts';
+import type { WriteReport } from './report.ts';
+import { rulesOfCommand } from './rules.ts';
+import { closedParents, withTemporaryEntries } from './temporary-acl.ts';
+import type { PlannedAcl, PlannedChange, SubtreeLocation, TreeClient } from './tree.ts';
 import { needsCredentials, probeRecreations } from './unreadable.ts';
 
-export interface ApplyOptions extends StepOptions {
+/** Batches in flight, in a round of `--follow`. */
+const ROUND_WINDOW = 2;
+
+export interface WriteOptions extends CheckOptions {
   /** Gives the guards up after a failure, for a caller that cannot release them later. */
   readonly leavesNoGuard?: boolean | undefined;
-}
-
-export interface WriteOptions extends WritePlanOptions, ApplyOptions {
   /** Reports what would happen, and writes nothing. */
   readonly dryRun?: boolean | undefined;
-  /** Awaited before the first write, and in a dry run. It may refuse the plan. */
-  readonly onPlan?: ((plan: WritePlan) => Promise<void>) | undefined;
 }
 
-/** The paths are those of the destination, except for `skippedEphemerals`. */
-export interface WriteReport {
-  readonly created: readonly string[];
-  readonly updated: readonly string[];
-  readonly unchanged: number;
-  /** Existing znodes that differ, with `existing: 'skip'`. */
-  readonly skipped: readonly string[];
-  readonly skippedEphemerals: readonly string[];
-  readonly counters: readonly Counter[];
-  /** New znodes that everyone may read, and existing ones whose new ACL allows that. */
-  readonly madePublic: readonly string[];
-}
-
-/** What an undo adds to a plan. */
-export interface Extras {
-  /** Guards all that changes, and not only the subtrees that are created. */
-  readonly guardsExisting?: boolean;
-  /** Runs before the first write, and under the guard if there is one. */
-  readonly check?: () => Promise<void>;
-}
-
-export interface CopyReport extends WriteReport {
-  /** Source znodes that changed during the read, so the copy may be a state that never existed. */
-  readonly changed: readonly string[];
-}
-
+/** `changed` has the source's znodes that changed during the read. */
 export async function copySubtree(
   from: SubtreeLocation,
   to: SubtreeLocation,
   options: ReadOptions & WriteOptions = {},
-): Promise<CopyReport> {
-  const source = await readSubtree(from.tree, from.path, { ...options, rechecks: true });
+): Promise<WriteReport & { readonly changed: readonly string[] }> {
+  const source = await readSubtree(from.tree, from.path, { ...withAcls(options), rechecks: true });
   return { ...(await writeSubtree(source, to, options)), changed: source.changed ?? [] };
 }
 
@@ -84,77 +53,33 @@ export async function copySubtree(
  */
 export async function writeSubtree(
   source: Subtree,
-  { tree, path }: SubtreeLocation,
-  options: WriteOptions = {},
+  to: SubtreeLocation,
+  given: WriteOptions = {},
 ): Promise<WriteReport> {
-  const plan = await checkPlan(tree, await planWrite(source, tree, path, options), options);
-  await options.onPlan?.(plan);
-  announce(plan, options);
-  return options.dryRun ? reportOf(plan) : applyPlan(tree, plan, options);
-}
-
-/** Says what will differ from the source. */
-export function announce({ notes, counters }: WritePlan, { onNote }: StepOptions): void {
-  for (const note of notes) onNote?.(note);
-  for (const counter of counters) if (!counter.isRaised) onNote?.(lowCounterText(counter));
-}
-
-export function lowCounterText({ path, next }: Counter): string {
-  return `the sequence counter of ${path} cannot be raised to ${next}, so new sequential znodes will sort before the copied ones, or repeat earlier numbers`;
-}
-
-export function refuseLowCounters(counters: readonly Counter[], outcome: string): void {
-  const paths = counters.flatMap(({ path, isRaised }) => (isRaised ? [] : path));
-  if (paths.length === 0) return;
-  const message = `sequence numbers would be issued again in ${somePaths(paths)}; ${outcome}`;
-  throw new SubtreeError('lowCounter', message);
-}
-
-export async function reportOf(
-  plan: WritePlan,
-  counters: readonly Counter[] = plan.counters,
-): Promise<WriteReport> {
-  const paths = { create: [], update: [], unchanged: [], skip: [] } as Record<string, string[]>;
-  await eachPaced(plan.targets, ({ action, path }) => paths[action]?.push(path));
-  const { create: created = [], update: updated = [], unchanged = [], skip: skipped = [] } = paths;
-  return {
-    created,
-    updated,
-    unchanged: unchanged.length,
-    skipped,
-    skippedEphemerals: plan.skippedEphemerals,
-    counters: counters.map(({ path, next, isRaised }) => ({ path, next, isRaised })),
-    madePublic: await mapPaced(plan.targets, (one) => (makesPublic(one) ? one.path : null)),
-  };
+  // The user has chosen a plain copy when the dump was made.
+  const options = source.znodes[0]?.counter === undefined ? { ...given, plain: true } : given;
+  const plan = await checkPlan(await planCopy(source, to, options), options);
+  return options.dryRun ? plan.report : applyPlan(plan, options);
 }
 
 /** False if `applyPlan` certainly writes all of it in one transaction. */
-export async function mayTakeSeveralWrites(tree: TreeClient, plan: CheckedPlan): Promise<boolean> {
+export async function mayTakeSeveralWrites(plan: CheckedPlan): Promise<boolean> {
   return (
-    !fitsOneRequest(tree, plan.changes) ||
+    !fitsOneRequest(plan.tree, plan.changes) ||
     plan.isReordered ||
     plan.counters.some(({ steps }) => steps > 0) ||
-    plan.targets.some(needsSetAcl) ||
+    plan.acls.length > 0 ||
     (await closedParents(plan.changes)).size > 0
   );
 }
 
 /** Writes in one multi if it can, and otherwise in several under a guard. */
-export async function applyPlan(
-  tree: TreeClient,
-  plan: CheckedPlan,
-  options: ApplyOptions,
-  extras: Extras = {},
-): Promise<WriteReport> {
-  const executor = new PlanExecutor(tree, plan, options);
+export async function applyPlan(plan: CheckedPlan, options: WriteOptions): Promise<WriteReport> {
+  // The user may have taken so long to confirm that the session needs to be opened again.
+  if (rulesOfCommand(plan).makesEqual) await plan.tree.sync();
+  const executor = new PlanExecutor(plan, plan, options);
   const { guards } = executor;
-  try {
-    await executor.writeData(extras);
-    const counters = await executor.raiseCounters();
-    await executor.setAcls();
-    await guards.release();
-    return await reportOf(plan, counters);
-  } catch (error) {
+  const denied = await executor.run().catch(async (error: unknown) => {
     if (options.leavesNoGuard || !(executor.hasWritten || isInDoubt(error)))
       await guards.withdraw();
     const failure = asConflict(error);
@@ -163,7 +88,36 @@ export async function applyPlan(
         `${somePaths(guards.paths)} stays guarded against other clients until the command is run again, or with --release`,
       );
     throw failure;
+  });
+  const counters = plan.report.counters.map((one) =>
+    denied.has(one.path) ? { ...one, isRaised: false } : one,
+  );
+  if (denied.size > 0) {
+    const problem = `an ACL or a quota has kept the sequence counter low in ${somePaths([...denied])}`;
+    if (!options.force && !options.plain)
+      throw new SubtreeError('lowCounter', `${problem}; the data is written`);
+    options.onNote?.(problem);
   }
+  return { ...plan.report, counters };
+}
+
+/** Writes a round of `--follow`, which must be quick: it has no check, and takes no guard. */
+export async function applyRound(writes: Writes, options: StepOptions): Promise<void> {
+  await new PlanExecutor(writes, null, options).run();
+}
+
+/** A version would not show that a znode was created again while the user read the preview. */
+async function checkUnchanged(plan: CheckedPlan, options: StepOptions): Promise<void> {
+  const { tree, announcement } = plan;
+  const znodes = await confirmedZnodes(plan);
+  if (znodes.length > 0) await tree.sync();
+  await new PhaseRunner(options, 'compare', znodes.length).each(znodes, async ({ path, stat }) => {
+    const now = (await findZnode(tree, path, false, announcement !== null))?.stat;
+    if (now?.mzxid !== stat.mzxid || now.aversion !== stat.aversion)
+      throw new ConcurrentWriteError(
+        `another client changed ${path} meanwhile; nothing was written`,
+      );
+  });
 }
 
 /** The plan ruled these errors out, so they mean that another client has written since. */
@@ -172,105 +126,92 @@ export function asConflict(error: unknown): unknown {
   return new ConcurrentWriteError(`${error.message}; another client changed it meanwhile`);
 }
 
+type Writes = Comparison & Pick<CheckedPlan, 'tree' | 'hasQuota'>;
+
 class PlanExecutor {
   readonly guards: HeldGuards;
   hasWritten = false;
   private readonly tree: TreeClient;
-  private readonly plan: CheckedPlan;
+  private readonly writes: Writes;
+  /** Null in a round of `--follow`. */
+  private readonly plan: CheckedPlan | null;
   private readonly options: StepOptions;
-  private readonly temporary: TemporaryAcls;
 
-  constructor(tree: TreeClient, plan: CheckedPlan, options: StepOptions) {
-    this.tree = tree;
+  constructor(writes: Writes, plan: CheckedPlan | null, options: StepOptions) {
+    this.tree = writes.tree;
+    this.writes = writes;
     this.plan = plan;
     this.options = options;
-    this.guards = new HeldGuards(tree, plan.label, plan.inherited);
-    this.temporary = new TemporaryAcls(tree);
+    this.guards = new HeldGuards(writes.tree, plan?.command ?? 'cp', plan?.inherited ?? []);
   }
 
-  async writeData({ guardsExisting = false, check }: Extras): Promise<void> {
-    const { tree, plan, options, guards } = this;
-    const { changes, hasQuota: isSingly } = plan;
+  /** Returns the paths of the counters that an ACL or a quota has kept low. */
+  async run(): Promise<Set<string>> {
+    const { tree, writes, options } = this;
+    const closing = await this.writeData();
+    const denied = await raiseCounters(tree, writes.counters, options);
+    const acls = await sortByPath(closing.concat(writes.acls));
+    // A signal does not stop this: a rerun may be unable to read a znode that has its final ACL.
+    const runner = new PhaseRunner({ onProgress: options.onProgress }, 'acl', acls.length);
+    await runner.each(acls, async (one) => {
+      await this.setAclOnce(one);
+      if (one.raise) await tree.commit([{ kind: 'raise', path: one.path, exact: one.raise }]);
+    });
+    await this.guards.release();
+    return denied;
+  }
+
+  /** Returns the final ACLs of the parents that it has given a temporary entry. */
+  private async writeData(): Promise<PlannedAcl[]> {
+    const { tree, writes, plan, options, guards } = this;
+    const { changes, hasQuota: isSingly } = writes;
     options.signal?.throwIfAborted();
     try {
       await guards.holdOnly([]);
       await probeRecreations(tree, changes);
     } catch (error) {
-      throw hasCode(error, 'noAuth') ? needsCredentials(error.message, plan.targets) : error;
+      throw hasCode(error, 'noAuth') ? needsCredentials(error.message, writes.targets) : error;
     }
-    if (fitsOneRequest(tree, changes)) {
-      await check?.();
+    // Without the check, a multi could overshoot a quota.
+    if (fitsOneRequest(tree, changes) && (plan !== null || !isSingly)) {
+      if (plan !== null) await checkUnchanged(plan, options);
       // Within a multi, a quota does not see the space that the deletions free.
-      const retried: SubtreeErrorCode[] = plan.isReordered
+      const retried: SubtreeErrorCode[] = plan?.isReordered
         ? ['noAuth', 'quotaExceeded']
         : ['noAuth'];
       if (changes.length === 0 || (await unless(this.commit(changes), ...retried)) !== null) {
         options.onProgress?.({ phase: 'write', done: changes.length, total: changes.length });
-        return;
+        return [];
       }
     }
-    const opened = await this.temporary.open(changes);
+    const { opened, closing } = await withTemporaryEntries(tree, changes);
     const batches = await batchesOf(tree, opened, isSingly ? 1 : BATCH_CHANGES);
     const runner = new PhaseRunner(options, 'write', changes.length);
-    const stages = await this.stagesOf(guardsExisting ? opened : [], batches);
-    for (const [index, stage] of stages.entries()) {
+    const window = isSingly ? undefined : plan === null ? ROUND_WINDOW : 1;
+    for (const [index, stage] of (await this.stagesOf(batches)).entries()) {
       await guards.holdOnly(stage.guarded);
-      if (index === 0) await check?.();
+      if (index === 0 && plan !== null) await checkUnchanged(plan, options);
       await runner.each(
         stage.batches,
         (batch) => (isSingly ? this.commit(batch) : this.commitOnce(batch)),
-        { window: isSingly ? undefined : 1, sizeOf: (batch) => batch.length },
+        { window, sizeOf: (batch) => batch.length },
       );
     }
+    return closing;
   }
 
-  /** One guard covers `together`. Without the admin permission, only new subtrees are guarded. */
-  private async stagesOf(
-    together: readonly PlannedChange[],
-    batches: BatchStage['batches'],
-  ): Promise<BatchStage[]> {
-    const { announcement, root, notes } = this.plan;
-    if (!announcement?.writes) return [{ guarded: [], batches }];
-    const whole = await commonRoot(root, together);
+  /** Without the admin permission, only new subtrees are guarded. */
+  private async stagesOf(batches: BatchStage['batches']): Promise<BatchStage[]> {
+    const { root = '/', hasExactWrites = false, whole } = this.plan ?? {};
     if (whole !== undefined) {
       if ((await unless(this.guards.holdOnly([whole]), 'noAuth')) !== null)
         return [{ guarded: [whole], batches }];
-      if (!notes.includes(unguardedText(whole))) this.options.onNote?.(unguardedText(whole));
+      this.options.onNote?.(unguardedText(whole));
     }
-    return stagesOf(root, batches);
+    return stagesOf({ root, hasExactWrites }, batches);
   }
 
-  async raiseCounters(): Promise<Counter[]> {
-    const denied = await raiseCounters(this.tree, this.plan.counters, this.options);
-    return this.plan.counters.map((counter) => {
-      if (!denied.has(counter) || !counter.isRaised) return counter;
-      this.options.onNote?.(lowCounterText(counter));
-      return { ...counter, isRaised: false };
-    });
-  }
-
-  /** A signal does not stop this: a rerun may be unable to read a znode that has its final ACL. */
-  async setAcls(): Promise<void> {
-    const { plan, temporary } = this;
-    const raised = new Map<string, number>();
-    await eachPaced(plan.changes, (change) => {
-      const stat =
-        change.kind === 'set' || change.kind === 'raise' ? change.exact?.stat : undefined;
-      if (stat !== undefined) raised.set(change.path, stat.aversion);
-    });
-    const targets = await mapPaced(plan.targets, (one) =>
-      temporary.aversions.has(one.path) || needsSetAcl(one) ? one : null,
-    );
-    await new PhaseRunner({ onProgress: this.options.onProgress }, 'acl', targets.length).each(
-      targets,
-      ({ path, acl, current }) => {
-        const before = current?.stat.aversion ?? temporary.aversions.get(path) ?? 0;
-        return this.setAclOnce(path, acl ?? [], Math.max(before, raised.get(path) ?? before));
-      },
-    );
-  }
-
-  private async setAclOnce(path: string, acl: AclList, aversion: number): Promise<void> {
+  private async setAclOnce({ path, acl, aversion }: PlannedAcl): Promise<void> {
     const { tree, plan } = this;
     if ((await unless(tree.setAcl(path, acl, aversion), 'connectionLoss')) !== null) return;
     try {
@@ -278,7 +219,7 @@ class PlanExecutor {
     } catch (error) {
       if (!hasCode(error, 'badVersion', 'noAuth')) throw error;
       // The first request has been applied if the ACL is right, or now hides from this client.
-      const now = await unless(findZnode(tree, path, true, plan.announcement !== null), 'noAuth');
+      const now = await unless(findZnode(tree, path, true, Boolean(plan?.announcement)), 'noAuth');
       if (now?.acl && !isSameAcl(now.acl, acl) && !now.acl.some(isRedacted)) throw error;
     }
   }

@@ -19,6 +19,11 @@ const EXISTING_FOR_MOVE = {
   overwrite: 'Add missing znodes; overwrite those that differ',
 };
 const EXISTING = { ...EXISTING_FOR_MOVE, skip: 'Add missing znodes; keep those that differ' };
+const KEEPS = {
+  all: 'Data, ACLs, versions, sequence counters and kinds',
+  exact: 'Those, and the times of new znodes',
+  plain: 'Only data and ACLs',
+};
 const EPHEMERALS = { skip: 'Leave them out', persist: 'Copy them as persistent znodes' };
 const EPHEMERALS_FOR_MOVE = {
   refuse: 'Refuse',
@@ -40,16 +45,28 @@ function Choices({ isMove }: { isMove: boolean }): VNode {
         label="Ephemeral znodes"
         of={isMove ? EPHEMERALS_FOR_MOVE : EPHEMERALS}
       />
+      {!isMove && <Choice name="keeps" label="Properties to keep" of={KEEPS} />}
       <label class="check">
         <input type="checkbox" name="acl" defaultChecked />
         Keep ACLs; otherwise new znodes are open to anyone
+      </label>
+      <label class="check">
+        <input type="checkbox" name="force" />
+        Force: accept a lost sequence counter or TTL
       </label>
     </>
   );
 }
 
-function choicesOf(field: Fields): { existing: string; ephemerals: string; acl: boolean } {
-  return { existing: field('existing'), ephemerals: field('ephemerals'), acl: field('acl') !== '' };
+function choicesOf(field: Fields): Record<string, string | boolean> {
+  const keeps = field('keeps');
+  return {
+    existing: field('existing'),
+    ephemerals: field('ephemerals'),
+    acl: field('acl') !== '',
+    force: field('force') !== '',
+    ...((keeps === 'exact' || keeps === 'plain') && { [keeps]: true }),
+  };
 }
 
 function report(result: Transfer): VNode {
@@ -64,11 +81,8 @@ function report(result: Transfer): VNode {
       {result.deleted > 0 && <p>Deleted from the source: {plural(result.deleted, 'znode')}</p>}
       <Paths label="Different, and kept" of={result.skipped} />
       <Paths label="Ephemeral, and left out" of={result.skippedEphemerals} />
-      <Paths
-        label="Sequence counter lower than the copied names"
-        of={result.lowCounters}
-        isWarning
-      />
+      <Paths label="With a lower sequence counter" of={result.lowCounters} isWarning />
+      <Paths label="Able to expire" of={result.expiring} />
       <Paths
         label="Changed by another client, and still in the source"
         of={result.kept}

@@ -5,14 +5,11 @@ export default {
   sources: [
     {
       path: 'src/common/subtree/undo.ts',
-      functions: [
-        'planUndo',
-        'withVersions',
-        'contradicts',
-        'replacedBy',
-        'applyUndo',
-        'recreateMissing',
-      ],
+      functions: ['planUndo', 'withVersions', 'contradicts', 'applyUndo'],
+    },
+    {
+      path: 'src/common/subtree/write.ts',
+      functions: ['checkUnchanged'],
     },
     'src/server/storage/undo/undo-plan.ts',
   ],

@@ -276,8 +276,10 @@ export interface Transfer extends Planned {
   /** Existing znodes that differ, and were kept. */
   skipped: PathList;
   skippedEphemerals: PathList;
-  /** Parents whose sequence counter could not be raised above their copied children. */
+  /** Znodes whose sequence counter stays lower than that of their source. */
   lowCounters: PathList;
+  /** Containers and TTL znodes, which the server deletes by itself. */
+  expiring: PathList;
   deleted: number;
   /** Source znodes that a move did not delete, because another client changed them. */
   kept: PathList;

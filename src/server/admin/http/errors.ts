@@ -59,6 +59,7 @@ const SUBTREE_STATUS = {
   hasEphemerals: 409,
   guarded: 409,
   lowCounter: 409,
+  lostKind: 409,
   lostQuota: 403,
 };
 

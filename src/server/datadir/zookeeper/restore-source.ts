@@ -54,8 +54,11 @@ export class ZooKeeperRestoreSource {
       let timeMs = 0;
       let isExact = false;
       let isReached = false;
+      let isBeforeNext = false;
       await this.readLogs(replay, (transaction) => {
         const { zxid, type } = transaction;
+        // An epoch has no transaction 0, so that zxid stands for the state before its first one.
+        isBeforeNext ||= zxid === limit.zxid + 1;
         isReached ||= zxid > limit.zxid || transaction.timeMs > limit.timeMs;
         if (isReached || zxid <= snapshot.zxid) return !isReached;
         replay.apply(transaction);
@@ -66,7 +69,7 @@ export class ZooKeeperRestoreSource {
         return !isReached;
       });
       if (!isReached) replay.checkComplete();
-      if (Number.isFinite(limit.zxid) && replay.zxid !== limit.zxid) {
+      if (Number.isFinite(limit.zxid) && replay.zxid !== limit.zxid && !isBeforeNext) {
         const what = `the log has no zxid ${zxidText(limit.zxid)}; the replay stopped at ${zxidText(replay.zxid)}`;
         throw new WrongSourceError(directories.logs, what, 'Look up the zxid with "quoll log"');
       }

@@ -101,7 +101,7 @@ export const CLIENTS: Entries = {
     ],
     steps: [
       'Leave the servers running. Find the first unwanted transaction with `quoll log DATADIR --since 1h --path PATH`, or a longer time.',
-      'Run `quoll undo PATH --from DATADIR --until ZXID` with the zxid before it. It prints the difference and asks before it writes. Add `--only-missing` to keep all later writes.',
+      'Run `quoll undo PATH --from DATADIR --before ZXID` with its zxid. It prints the difference and asks before it writes. Add `--only-missing` to keep all later writes.',
       "If the data directory does not reach back that far, pass the archive's URL or a backup file to `--from`.",
       'Restart the clients that the command lists, so that they create their ephemeral znodes again.',
     ],

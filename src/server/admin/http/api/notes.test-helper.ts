@@ -17,7 +17,7 @@ export const SUBTREES: readonly string[] = [
   "```sh\ncurl --json '{\"to\":\"/staging\",\"dryRun\":true}' 'localhost:2180/api/v1/subtree/copy?path=/app'\ncurl -o app.json 'localhost:2180/api/v1/subtree/export?path=/app'\ncurl --json @app.json 'localhost:2180/api/v1/subtree/import?path=/restored'\n```",
   'The option `existing` says what happens if the destination already exists:',
   '- `refuse`, the default, fails the request.\n- `merge` adds the missing znodes, but fails if an existing one differs from its source.\n- `skip` adds the missing znodes, and leaves existing ones unchanged. A move does not accept `skip`, because it would delete znodes that it had not copied.\n- `overwrite` adds the missing znodes, and replaces those that differ.',
-  'A copy, move, import or ACL change reports in `madePublic` the znodes that become readable by everyone. To hold it to a dry run, pass the `plan` that the dry run returned. The request then fails with status 409 (`conflict`) and changes nothing if it would create, overwrite, delete or make public other znodes, or overwrite a znode that has been changed since. Newer data in the source is copied. An ACL change fails only if it would make other znodes public.',
+  'A copy, move, import or ACL change reports in `madePublic` the znodes that become readable by everyone, and were not before. The first three also report in `expiring` the containers and TTL znodes, and in `warnings` [what they cannot keep](subtrees.md#what-a-copy-cannot-keep). To hold it to a dry run, pass the `plan` that the dry run returned. The request then fails with status 409 (`conflict`) and changes nothing if it would create, overwrite, delete or make public other znodes, give a missing ancestor another ACL, lose other counters or TTLs, or overwrite a znode that has been changed since. Newer data in the source is copied. An ACL change fails only if it would make other znodes public.',
   'With `Accept: application/x-ndjson`, the server streams one JSON object per line. Lines of the form `{"progress": ...}` come first, and the last line has the field `result` or `failure`. If the caller disconnects, the operation stops, and its changes so far remain.',
 ];
 
@@ -30,11 +30,13 @@ export const ROUTE_NOTES: Readonly<Record<string, string>> = {
     'Names are unsorted by default. With `order=name`, `/children` sorts them by their first 2,048 bytes, and orders numbers within names by value. Sorted pages also have the fields `previous` (the cursor of the preceding page), `offset` (the number of names on all preceding pages) and `matches` (the number of names on all pages). The parameter `around=NAME` returns the sorted page that contains `NAME`. The server scans all children for each sorted page, so leave out `order` when you list all children of a large parent.',
   'POST /subtree/delete':
     'Pass the `plan` that a dry run returned. The request then fails with status 409 (`conflict`) if a znode in the subtree was created or written after that dry run. To delete a subtree whatever has been written to it, pass `znodes` instead, which only limits its size. The deletion is [atomic](../client/client.md#server-extensions) for up to 50,000 znodes. A larger subtree is deleted in parts, so a write during the deletion can stop it halfway.',
-  'POST /subtree/copy': '`to` is the destination path. `acl: false` leaves the ACLs out.',
+  'POST /subtree/copy':
+    '`to` is the destination path. `acl: false` leaves the ACLs out. `plain`, `exact` and `force` work like the [options of `quoll cp`](subtrees.md#what-a-copy-keeps).',
   'POST /subtree/move': 'The fields have the same meaning as in a copy.',
   'GET /subtree/export':
     'It returns a [dump](../internals/dump-format.md). `plain=true` leaves out counters, versions, times and kinds. The header `Quoll-Warning` reports a source that is guarded or has changed during the read, as `warnings` does for a copy.',
-  'POST /subtree/import': 'The body is a dump.',
+  'POST /subtree/import':
+    'The body is a dump. The parameters have the same meaning as the fields of a copy.',
   'GET /watch':
     '`/watch` sends a `ready` event once the watch is set. Wait for that event before you read the watched znodes, so that you miss no change. Missed events are not replayed, so read the state again after each reconnection. With the parameter `data`, `scope` or `from`, or the header `Last-Event-ID`, the route instead serves a [change stream](../client/changes.md#http), which includes the new values and resumes without a gap.',
   'GET /history':

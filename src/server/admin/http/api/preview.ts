@@ -2,11 +2,11 @@
 // hash of its plan instead, and the run compares that with its own plan before it writes.
 import { createHash } from 'node:crypto';
 import * as z from 'zod';
+import { parentPath } from '../../../../common/base/path.ts';
+import type { CheckedPlan } from '../../../../common/subtree/check.ts';
 import { SubtreeError } from '../../../../common/subtree/errors.ts';
-import { makesPublic } from '../../../../common/subtree/exposure.ts';
 import { eachPaced } from '../../../../common/subtree/pace.ts';
-import type { WritePlan } from '../../../../common/subtree/plan.ts';
-import type { LiveZnode } from '../../../../common/subtree/tree.ts';
+import { withAncestors } from '../../../../common/subtree/paths.ts';
 
 export const planSchema: z.ZodOptional<z.ZodString> = z
   .string()
@@ -33,12 +33,17 @@ export class PlanCheck {
    * The source's data is left out: a preview does not show it, and a copy of newer data loses
    * nothing. A znode that will be overwritten must be the very one that the dry run saw.
    */
-  readonly ofWrite = async (plan: WritePlan, deleted: readonly LiveZnode[] = []): Promise<void> => {
+  readonly ofWrite = async (plan: CheckedPlan): Promise<void> => {
     await eachPaced(plan.targets, (target) => {
       const stat = target.action === 'update' ? target.current?.stat : undefined;
-      this.add(target.action, target.path, makesPublic(target), stat?.mzxid, stat?.aversion);
+      this.add(target.action, target.path, stat?.mzxid, stat?.aversion);
     });
-    await eachPaced(deleted, ({ path }) => this.add('delete', path));
+    const { madePublic, expiring, counters } = plan.report;
+    const lowCounters = counters.filter(({ isRaised }) => !isRaised).map(({ path }) => path);
+    this.add(madePublic, expiring, lowCounters, [...plan.lostTtls.keys()], plan.ancestorNotes);
+    // A move deletes its whole source, except for the ancestors of ephemeral znodes.
+    const staying = plan.command === 'mv' ? plan.skippedEphemerals.map(parentPath) : [];
+    this.add([...withAncestors(staying)].sort());
     this.compare();
   };
 

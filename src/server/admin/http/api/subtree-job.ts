@@ -21,7 +21,7 @@ import { isWriting, type PhaseProgress } from '../../../../common/subtree/phase-
 import { type ProtocolSession, protocolTree } from '../../../../common/subtree/protocol-tree.ts';
 import type { ReadOptions } from '../../../../common/subtree/read.ts';
 import type { LiveZnode, TreeClient } from '../../../../common/subtree/tree.ts';
-import type { ApplyOptions } from '../../../../common/subtree/write.ts';
+import type { WriteOptions } from '../../../../common/subtree/write.ts';
 import { hasFeature } from '../../../port/keeper/features.ts';
 import type { JobEvent } from '../api-types.ts';
 import type { AdminPort, HttpCall } from '../call.ts';
@@ -48,7 +48,7 @@ export interface SubtreeJob {
   readonly unlimitedTree: TreeClient;
   /** For a job that only changes ACLs, and so has nothing to finish when it is stopped. */
   readonly aclTree: TreeClient;
-  readonly options: ReadOptions & ApplyOptions;
+  readonly options: ReadOptions & Pick<WriteOptions, 'leavesNoGuard' | 'choiceText'>;
   /** What the commands would print as warnings, so far. */
   readonly warnings: string[];
 }
@@ -85,6 +85,7 @@ export async function runJob<T>(
       znodesMax: JOB_ZNODES_MAX,
       bytesMax: JOB_BYTES_MAX,
       leavesNoGuard: true,
+      choiceText: (name: string) => `${name}=true`,
       onNote: (note: string) => warnings.push(note),
     };
     const job = {

@@ -5,15 +5,11 @@ import * as z from 'zod';
 import { jsonExcess } from '../../../../common/base/json-size.ts';
 import type { AclList } from '../../../../common/subtree/acl.ts';
 import { changeAcls } from '../../../../common/subtree/change-acl.ts';
-import {
-  chunksOf,
-  dumpLines,
-  isExactDump,
-  parseDump,
-} from '../../../../common/subtree/dump-file.ts';
+import { chunksOf, dumpLines, parseDump } from '../../../../common/subtree/dump-file.ts';
 import { type MoveReport, moveSubtree } from '../../../../common/subtree/move.ts';
 import { readSubtree } from '../../../../common/subtree/read.ts';
-import { copySubtree, type WriteReport, writeSubtree } from '../../../../common/subtree/write.ts';
+import type { WriteReport } from '../../../../common/subtree/report.ts';
+import { copySubtree, writeSubtree } from '../../../../common/subtree/write.ts';
 import type { PathList, Transfer } from '../api-types.ts';
 import type { HttpCall } from '../call.ts';
 import { badRequest } from '../errors.ts';
@@ -45,11 +41,14 @@ export const DESTINATION_CHARS_MAX = 1_024;
 export const DUMP_VALUES_MAX: number = 20 * JOB_ZNODES_MAX;
 
 const query = z.strictObject({ path: pathSchema });
-const dryRun = z.boolean().default(false);
+const flag = z.boolean().default(false);
+const dryRun = flag;
+const queryFlag = z.stringbool().default(false);
 const existing = z.enum(['refuse', 'merge', 'skip', 'overwrite']);
 const destination = z.strictObject({
   to: pathSchema.check(z.maxLength(DESTINATION_CHARS_MAX)),
   acl: z.boolean().default(true),
+  force: flag,
   dryRun,
   plan,
   czxid,
@@ -63,6 +62,7 @@ const transfer = z.object({
   skipped: paths,
   skippedEphemerals: paths,
   lowCounters: paths,
+  expiring: paths,
   deleted: z.int(),
   kept: paths,
   madePublic: paths,
@@ -80,6 +80,8 @@ export const SUBTREE_ROUTES: readonly Route[] = [
       body: destination.extend({
         existing: existing.default('refuse'),
         ephemerals: z.enum(['skip', 'persist']).default('skip'),
+        plain: flag,
+        exact: flag,
       }),
       response: transfer,
     },
@@ -126,7 +128,7 @@ export const SUBTREE_ROUTES: readonly Route[] = [
       summary: 'Read a subtree in the format of quoll dump',
       query: query.extend({
         acl: z.stringbool().default(true),
-        plain: z.stringbool().default(false),
+        plain: queryFlag,
         czxid,
       }),
       response: dumpSchema,
@@ -151,7 +153,10 @@ export const SUBTREE_ROUTES: readonly Route[] = [
         existing: existing.default('refuse'),
         ephemerals: z.enum(['skip', 'persist']).default('skip'),
         acl: z.stringbool().default(true),
-        dryRun: z.stringbool().default(false),
+        plain: queryFlag,
+        exact: queryFlag,
+        force: queryFlag,
+        dryRun: queryFlag,
         plan,
       }),
       file: dumpSchema,
@@ -167,7 +172,7 @@ export const SUBTREE_ROUTES: readonly Route[] = [
         if (to.path.length > DESTINATION_CHARS_MAX)
           throw badRequest(`the destination is longer than ${DESTINATION_CHARS_MAX} characters`);
         if (choices.acl) warnings.push(...(await dumpAclWarnings(call, source)));
-        const all = { ...options, ...choices, exact: isExactDump(source), label: 'load' };
+        const all = { ...options, ...choices, command: 'load' } as const;
         const check = new PlanCheck(plan);
         const report = await writeSubtree(source, to, { ...all, onPlan: check.ofWrite });
         return transferOf(to.path, report, check, warnings);
@@ -253,6 +258,7 @@ function transferOf(
     skipped: listOf(report.skipped),
     skippedEphemerals: listOf(report.skippedEphemerals),
     lowCounters: listOf(report.counters.flatMap((one) => (one.isRaised ? [] : [one.path]))),
+    expiring: listOf(report.expiring),
     deleted: report.deleted ?? 0,
     kept: listOf(report.kept ?? []),
     madePublic: listOf(report.madePublic),
