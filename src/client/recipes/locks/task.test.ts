@@ -48,12 +48,28 @@ const IN_BACKGROUND: Record<string, Start> = {
   PartitionAssignment: (client, task, options) =>
     new q.PartitionAssignment(client, '/work', 1, options).join(client === zk ? 'a' : 'b', task),
 };
+const QUEUES = { Queue: q.Queue, PriorityQueue: q.PriorityQueue, DelayQueue: q.DelayQueue };
+/** The queue has one job, which its task gives back once the signal has fired. */
+function working([name, Kind]: [string, typeof q.Queue | typeof q.DelayQueue]): [string, Start] {
+  const start: Start = async (client, task) => {
+    const queue = new Kind(client, '/work', q.json());
+    if (client === zk) await (queue instanceof q.Queue ? queue.put(1) : queue.put(1, 0));
+    const work = async ({ signal, ended, multi }: q.Job<unknown>) => {
+      const [path] = await client.getEphemerals('/work/items/taken-');
+      await task({ path, signal, ended, multi } as q.Holding);
+      signal.throwIfAborted();
+    };
+    queue.run(work).catch(String);
+  };
+  return [name, start];
+}
 const EVERY: [string, Start][] = [
   ...Object.entries(LOCKS).map(([name, lockOf]): [string, Start] => [
     name,
     async (client, task) => void lockOf(client).run(task).catch(String),
   ]),
   ...Object.entries(IN_BACKGROUND),
+  ...Object.entries(QUEUES).map(working),
 ];
 
 const never = () => new Promise<void>(() => {});
@@ -89,12 +105,12 @@ function captureUncaught(): unknown[] {
 
 test('the tests cover every recipe that runs a task', () => {
   const owners = callsTaking('task')
-    .filter(({ owner }) => owner !== 'Clock')
+    .filter(({ owner }) => owner !== 'Clock' && owner !== 'WorkQueue')
     .map(({ owner }) => owner.replace(/^Lock$/, 'ReadWriteLock'));
   expect(new Set(owners)).toEqual(new Set(EVERY.map(([name]) => name)));
 });
 
-describe.each(EVERY)('a task of a %s', (_, start) => {
+describe.each(EVERY)('a task of a %s', (name, start) => {
   it('can use its client during close, and returns before the next holder starts', async () => {
     const events: string[] = [];
     await begin(start, async ({ ended, multi }) => {
@@ -125,7 +141,9 @@ describe.each(EVERY)('a task of a %s', (_, start) => {
     await soon(() => waitedMs).toBeGreaterThanOrEqual(CLOSE_TIMEOUT_MS);
     await pass(zk.sessionTimeoutMs);
     expect(zk.state).toBe('closed');
-    expect(reports).toEqual([expect.stringMatching(/^QUOLL_TASK_RUNNING close: .*\/work/)]);
+    const lostJob = name.endsWith('Queue') ? [expect.stringContaining('delivered again')] : [];
+    const running = expect.stringMatching(/^QUOLL_TASK_RUNNING close: .*\/work/);
+    expect(reports).toEqual([running, ...lostJob]);
   });
 
   it('does not start while the client closes', async () => {
