@@ -44,6 +44,9 @@ load_environment() {
     . "$ZOOCFGDIR/$file"
   done
   set +a
+  export -n file
+  # A script's "declare" makes a variable local to this function, so the caller evaluates this.
+  script_exports=$(export -p)
   # Operators also add options to ZooKeeper's own zkEnv.sh. It runs in a subshell, because it
   # overwrites other variables, and with a stand-in for Java, without which it would exit. The file
   # may be years out of date, so Quoll only reports its JVM options.
@@ -247,6 +250,7 @@ if [[ $1 == --config ]]; then
   shift 2 || usage
 fi
 load_environment
+eval "$script_exports" 2>/dev/null || :
 find_program
 
 case $1 in

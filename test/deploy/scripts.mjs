@@ -153,7 +153,8 @@ export async function conditionalLogin() {
   writeFile(`${root}/java.env`, script.replace('fi\n', ''));
   await assert.rejects(run(['zkServer.sh', '--config', root, 'start-foreground']), refused);
 
-  writeFile(`${root}/java.env`, script);
+  // ZooKeeper sources the file outside any function, so that such a variable is global.
+  writeFile(`${root}/java.env`, script.replace('SERVER_', 'readonly A=1; declare SERVER_'));
   const zkServer = (command) =>
     run(inRoot('zkServer.sh', '--config', root, command), { ZOO_LOG_DIR: root });
   try {
