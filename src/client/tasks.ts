@@ -37,6 +37,6 @@ export class RunningTasks {
     });
     stopTimer();
     for (const { onAbandon } of this.running) onAbandon?.();
-    return [...this.running].map(({ path }) => path);
+    return [...new Set([...this.running].map(({ path }) => path))];
   }
 }
