@@ -15,12 +15,14 @@ export function loadProcessConfig(
 }
 
 /** The same for `serve`, and for a command that tells whether `serve` would start. */
-export function loadServerConfig(
-  file: string | undefined,
-  typed: ConfigArguments,
-  read: (path: string) => string = readFile,
-): LoadedConfig {
-  return loadConfig({ ...processSources(file, typed, read), startsServer: true });
+export function loadServerConfig(file: string | undefined, typed: ConfigArguments): LoadedConfig {
+  return loadConfig({ ...processSources(file, typed, readFile), startsServer: true });
+}
+
+/** What `serve` would load in the systemd unit, which has none of this process's variables. */
+export function loadUnitConfig(file: string, read: (path: string) => string): LoadedConfig {
+  const sources = processSources(file, { definitions: [], flags: [] }, read);
+  return loadConfig({ ...sources, environment: {}, startsServer: true, hasNoShell: true });
 }
 
 function processSources(

@@ -27,6 +27,7 @@ export function loadByCode(
   const { config, problems } = loadConfig({
     ...surroundings,
     startsServer: true,
+    hasNoShell: true,
     isInProcess: true,
     flags,
     environment: {},

@@ -25,6 +25,8 @@ export interface ConfigSources {
   readonly memoryBytes: number;
   /** A server will start with the result, or the caller tells whether one would. */
   readonly startsServer?: boolean;
+  /** No shell can run the scripts for this server, so a refusal does not suggest one. */
+  readonly hasNoShell?: boolean;
   /** The server is a test or embedded server, for which some defaults differ. */
   readonly isInProcess?: boolean;
   /** The system properties that a JVM takes from the operating system, such as `user.name`. */

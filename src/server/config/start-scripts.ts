@@ -32,7 +32,7 @@ export interface ScriptSources {
   readonly readFile: (path: string) => string;
   readonly environment: Environment;
   readonly startsServer?: boolean;
-  readonly isInProcess?: boolean;
+  readonly hasNoShell?: boolean;
 }
 
 export interface ScriptVariable {
@@ -89,8 +89,7 @@ export function scriptVariables(
     }
   }
   const severity = sources.startsServer ? 'error' : 'warning';
-  // An embedded server reads no variables.
-  const shell = sources.isInProcess ? '' : `, or ${shellAdvice(scripts)}`;
+  const shell = sources.hasNoShell ? '' : `, or ${shellAdvice(scripts)}`;
   for (const { source, what, fix } of doubts)
     problems.push({ severity, source, key: null, message: `${what}; ${fix}${shell}` });
   return variables;

@@ -11,7 +11,8 @@ import { replaceFile, syncDirectory } from '../../../common/io/node/files/replac
 import { readFile } from '../../../common/io/node/process/machine.ts';
 import type { LoadedConfig } from '../../../server/config/load.ts';
 import type { ServerConfig } from '../../../server/config/server-config.ts';
-import { loadProcessConfig, loadServerConfig } from '../../configuration/load-config.ts';
+import { readShellVariables } from '../../../server/config/shell-variables.ts';
+import { loadProcessConfig, loadUnitConfig } from '../../configuration/load-config.ts';
 import { invalidFile } from '../../defaults/options.ts';
 import { InvocationError } from '../../exit-code.ts';
 import { asUser, isPurged, type Machine, mayAccess } from './machine.ts';
@@ -97,10 +98,15 @@ function convertFile(
   // Latin-1 keeps every byte, whatever the encoding is.
   const original = bytes.toString('latin1');
   // zkServer.sh refuses to source it as root, so it is worth keeping only for its JVM options.
-  if (name === 'environment' && !/^[^#\n]*-/m.test(original)) return null;
+  if (name === 'environment' && !maySetOptions(original)) return null;
   const text = withNewPaths(machine, original);
   if (name !== 'zoo.cfg') return Buffer.from(text, 'latin1');
   return Buffer.from(withValues(text, { dataDir: machine.quoll.data, dataLogDir }), 'latin1');
+}
+
+function maySetOptions(script: string): boolean {
+  const { skipped } = readShellVariables(script, { values: new Map(), doubtful: new Set() });
+  return /^[^#\n]*-/m.test(script) || skipped.some(({ kind }) => kind === 'source');
 }
 
 /** `text` has one character for each byte. */
@@ -142,7 +148,7 @@ async function checkNewConfig(machine: Machine, files: readonly NewFile[]): Prom
     const bytes = contents.get(join(path));
     return bytes === undefined ? readFile(path) : decodeConfiguration(bytes);
   };
-  const loaded = await asUser(quoll.user, () => loadServerConfig(file, NO_ARGUMENTS, read));
+  const loaded = await asUser(quoll.user, () => loadUnitConfig(file, read));
   const paths = [...loaded.settings.all()]
     .filter(({ name }) => name !== 'dataDir' && name !== 'dataLogDir')
     .map(({ text }) => text.replace(/^=|^file:(\/\/)?/, ''))

@@ -17,7 +17,7 @@ import {
 } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { fileURLToPath } from 'node:url';
-import { beforeEach, describe, expect, it, onTestFinished } from 'vitest';
+import { beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { skipUnlessLinux } from '../../../common/base/testing/platform.test-helper.ts';
 import { NodeDisk } from '../../../common/io/node/disk.ts';
 import { writeFence } from '../../../server/storage/directory/zookeeper-fence.ts';
@@ -333,6 +333,19 @@ it.each<Refusal>([
     },
   ],
 ])('refuses %s, and changes nothing', expectRefusal);
+
+it.each(['environment', 'java.env'])('refuses %s if it sources a file', async (name) => {
+  const machine = await create();
+  machine.write(`${CONF}/${name}`, '. /srv/login.sh\n');
+  // The unit has none of the variables of the operator's shell.
+  const shell = { QUOLL_SCRIPTS_SOURCED: 'true', ZOOCFGDIR: `${machine.root}/srv` };
+  for (const [variable, value] of Object.entries(shell)) vi.stubEnv(variable, value);
+  onTestFinished(() => void vi.unstubAllEnvs());
+  const before = machine.observe();
+  const text = expect.stringMatching(/:1: the script sources a file.*with those settings$/m);
+  expect(await move(machine)).toEqual({ code: 2, text });
+  expect(machine.observe()).toEqual(before);
+});
 
 it('refuses a copy that does not fit', async () => {
   const machine = await create({ isOnOtherFileSystem: true });
