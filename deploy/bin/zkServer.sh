@@ -102,8 +102,11 @@ has_sourced_scripts() {
   local file
   [[ -n $(printenv ZOOCFGDIR) || ${config%/*}/ -ef $ZOOCFGDIR ]] || return 1
   for file in "$ZOOCFGDIR"/{environment,zookeeper-env.sh,java.env}; do
+    [[ -f $file ]] || continue
     # This fails for an unreadable file, and for a syntax error, at which the shell has stopped.
-    [[ ! -f $file ]] || "$BASH" -O extglob -n "$file" 2>/dev/null || return 1
+    "$BASH" -O extglob -n "$file" 2>/dev/null || return 1
+    # The shell takes a byte order mark for a part of a command's name, and loses that statement.
+    if LC_ALL=C grep -q $'^\xef\xbb\xbf[[:space:]]*[^#[:space:]]' "$file"; then return 1; fi
   done
 }
 

@@ -152,6 +152,11 @@ export async function conditionalLogin() {
   );
   writeFile(`${root}/java.env`, script.replace('fi\n', ''));
   await assert.rejects(run(['zkServer.sh', '--config', root, 'start-foreground']), refused);
+  writeFile(`${root}/java.env`, `\ufeffA=1\n${script}`);
+  await assert.rejects(run(['zkServer.sh', '--config', root, 'start-foreground']), {
+    code: 2,
+    stderr: /java.env:3: only a shell can tell/,
+  });
 
   // ZooKeeper sources the file outside any function, so that such a variable is global.
   writeFile(`${root}/java.env`, script.replace('SERVER_', 'readonly A=1; declare SERVER_'));
