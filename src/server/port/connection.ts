@@ -532,10 +532,6 @@ export class Connection implements StreamHandler, Caller, ReplyOwner, ReplyHolde
     return sent;
   }
 
-  get receivedMs(): number {
-    return this.frames.receivedMs;
-  }
-
   resumeReads(): void {
     if (this.phase === 'closed') return;
     drainPending(this, this.frames.reader, this.context.replica.turn.nowMs);
@@ -577,7 +573,8 @@ export class Connection implements StreamHandler, Caller, ReplyOwner, ReplyHolde
   private recordProgress(): void {
     const nowMs = this.context.replica.clock.monotonicMs();
     if (this.phase === 'leaving') this.leftMs = nowMs;
-    if (this.frames.isPaused && this.phase !== 'closed') recordReadProgress(this, nowMs);
+    const { isPaused, wait } = this.frames;
+    if (isPaused && wait !== null && this.phase !== 'closed') recordReadProgress(this, wait, nowMs);
   }
 
   /** As a selector's interest set: 1 reading, 4 waiting to write. */

@@ -139,7 +139,7 @@ describe('a client that reads slowly', () => {
       server.clock.advance(2_000);
       return readOn({ server, peer });
     });
-    expect(counts).toEqual([4, 6, 8, 10, 12, 15, 15]);
+    expect(counts).toEqual([4, 6, 8, 10, 12, 14, 15]);
     server.clock.advance(6_000);
     expect(peer.closed).toBe(true);
   });

@@ -9,7 +9,7 @@ import { Op } from '../../../common/protocol/constants.ts';
 import type { Caller } from '../caller.ts';
 import { needsLeader, operationOf } from '../dispatch/opcodes.ts';
 import type { Services } from '../services.ts';
-import type { Stall } from './waits.ts';
+import type { ConnectionWait, Stall } from './waits.ts';
 
 /** Why the connection must not execute any request now; null if it may. */
 export function stallOf(caller: Caller, nowMs: number): Stall | null {
@@ -71,9 +71,10 @@ function hasItsWrites({ account, context }: Caller): boolean {
  * because its pings are stuck in the paused input. On a connection that is not paused it proves
  * nothing: the kernel accepts a lot of data for a dead host.
  */
-export function recordReadProgress(caller: Caller, nowMs: number): void {
-  const { output } = caller.replies;
-  if (output.bytes <= OUTPUT_HIGH_WATER_BYTES && output.account.wait !== 'socket') return;
+export function recordReadProgress(caller: Caller, wait: ConnectionWait, nowMs: number): void {
+  const { bytes, account } = caller.replies.output;
+  const awaitsClient = wait === 'unread-replies' || account.wait === 'socket';
+  if (!awaitsClient && bytes <= OUTPUT_HIGH_WATER_BYTES) return;
   const { attachment } = caller;
   caller.nowMs = nowMs;
   if (attachment !== null) caller.context.replica.leases.noteInput(attachment, nowMs);
@@ -106,6 +107,15 @@ export function waitsForReads(caller: Caller, opcode: number): boolean {
   if (pending.barriers > 0 && output.bytes + pending.riskBytes > OUTPUT_HIGH_WATER_BYTES)
     return true;
   return !output.mayPromise(pending.replyBytes, pending.promisedBytes);
+}
+
+/**
+ * A write may replace or delete the values that its own client is still reading. If many such
+ * orphans could close connections, it waits until those replies have been sent.
+ */
+export function waitsForValues({ replies, context }: Caller, opcode: number): boolean {
+  if (replies.output.account.values.length === 0) return false;
+  return operationOf(opcode).kind === 'write' && context.replyMemory.isExposed;
 }
 
 /**

@@ -21,7 +21,13 @@ import { LargeFrame } from '../keeper/large-frame.ts';
 import { noteRefusedFrame } from '../monitoring/large-message-hooks.ts';
 import type { HeldInput, TenantGate } from '../policy/gate.ts';
 import { SCREENED_BYTES_MIN, WritePrecheck } from '../policy/write-precheck.ts';
-import { exceedsLimits, stallOf, stallOfUnconfirmed, waitsForReads } from './back-pressure.ts';
+import {
+  exceedsLimits,
+  stallOf,
+  stallOfUnconfirmed,
+  waitsForReads,
+  waitsForValues,
+} from './back-pressure.ts';
 import { InputBuffer } from './input.ts';
 import { type ConnectionWait, readsAhead, type Stall } from './waits.ts';
 
@@ -257,6 +263,7 @@ export class FrameReader implements HeldInput, WaitingInput {
     // The handshake has no opcode, and a request without one is refused when it is handled.
     const opcode = caller.phase === 'ready' && at + 4 <= to ? view.getInt32(at) : null;
     if (opcode !== null && waitsForReads(caller, opcode)) return 'earlier-requests';
+    if (opcode !== null && waitsForValues(caller, opcode)) return 'unread-replies';
     if (caller.waitsForEvents()) return 'watch-events';
     if (this.hasUsedShare()) return 'turn';
     if (opcode === null) return null;

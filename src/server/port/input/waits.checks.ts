@@ -52,7 +52,9 @@ function willAdvance(caller: Waiting): boolean {
   if (pending.kind === PendingKind.running)
     return context.largeReads['queue'].some(({ owner }) => owner === caller);
   const isRunnable = pending.kind === PendingKind.request || pending.kind === PendingKind.error;
-  const awaitsMemory = caller.context.replyMemory['waiting'].has(caller.replies.output.account);
+  const awaitsMemory = caller.context.replyMemory['waiting'].includes(
+    caller.replies.output.account,
+  );
   return !isRunnable || awaitsMemory || awaitsDrain(caller) || awaitsEvents(caller);
 }
 

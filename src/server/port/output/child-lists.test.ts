@@ -73,19 +73,17 @@ it('ten children are not cached', () => {
 
 it('a slow client gets the version of a long list that it read', () => {
   const server = serverAfter(...family('/p', 40, 1_000));
-  const fast = server.client();
-  const clients = times(5, (i) => {
-    const slow = server.client();
-    // As a socket does, the stream keeps the views that it gets.
-    slow.stream.writev = (parts) => parts.map(slow.stream.write).every(Boolean);
-    slow.reading = false;
+  const [slow, fast] = [server.client(), server.client()];
+  // As a socket does, the stream keeps the views that it gets.
+  slow.stream.writev = (parts) => parts.map(slow.stream.write).every(Boolean);
+  slow.reading = false;
+  for (let i = 0; i < 4; i++) {
     slow.send(list('/p'));
     const changes = [remove(`/p/${nameOf(i, 1_000)}`), create(`/p/${nameOf(40 + i, 1_000)}`)];
     server.exchange(fast, ...changes, list('/p'));
-    return slow;
-  });
-  for (const slow of clients) slow.resumeReading();
-  expect(clients.map((slow) => namesOf(server.exchange(slow)[0]))).toEqual(
+  }
+  slow.resumeReading();
+  expect(server.exchange(slow, list('/p')).map(namesOf)).toEqual(
     times(5, (first) => times(40, (i) => nameOf(first + i, 1_000))),
   );
 });

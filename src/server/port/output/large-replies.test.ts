@@ -17,22 +17,19 @@ import {
 it('a slow client gets the version of a large value that it read', () => {
   const [a, b, c, d] = [...'abcd'].map((letter) => letter.repeat(300_000));
   const server = serverAfter(create('/a', a));
-  const writer = server.client();
-  const clients = [
+  const [slow, writer] = [server.client(), server.client()];
+  slow.reading = false;
+  for (const writes of [
     [set('/a', b)],
     [remove('/a'), create('/a', c)],
     [set('/a', d), set('/a', d)],
-    [],
-  ].map((writes) => {
-    const slow = server.client();
-    slow.reading = false;
+  ]) {
     slow.send(get('/a'));
     writer.send(Buffer.concat(writes));
     server.clock.settle();
-    return slow;
-  });
-  for (const slow of clients) slow.resumeReading();
-  const values = clients.map((slow) => new Reader(server.exchange(slow)[0].body).ustring());
+  }
+  slow.resumeReading();
+  const values = server.exchange(slow, get('/a')).map(({ body }) => new Reader(body).ustring());
   expect(values.map((value) => [a, b, c, d].indexOf(value ?? ''))).toEqual([0, 1, 2, 3]);
 });
 

@@ -17,6 +17,8 @@ export class OutputBatch {
   sharedBytes = 0;
   /** The part of `sharedBytes` that is in values and lists. */
   valueBytes = 0;
+  /** The part of `copiedBytes` that is watch events and pages of change streams. */
+  eventBytes = 0;
   /** The part of `sharedBytes` that is in earlier buffers of this batch. */
   private sealedBytes = 0;
   private onFreed: (() => void)[] | null = null;
@@ -96,6 +98,7 @@ export class OutputBatch {
   clear(pool: OutputPool, release: (value: SharedValue) => void): void {
     if (this.writer !== null) pool.release(this.writer);
     this.writer = null;
+    this.eventBytes = 0;
     if (this.shared === null) return;
     for (const { value } of this.shared) if (value !== undefined) release(value);
     for (const onFreed of this.onFreed ?? []) onFreed();

@@ -60,7 +60,7 @@ export class OutputQueue {
 
   /** While this is false, every read may run, and `admit` need not be asked. */
   get needsAdmission(): boolean {
-    return this.memory.isScarce || this.isBackedUp || this.account.wait !== null;
+    return this.memory.isScarce || this.account.wait !== null;
   }
 
   /**
@@ -70,11 +70,16 @@ export class OutputQueue {
    */
   admit(bytes: number): boolean {
     const { account, memory } = this;
-    const mayRun = !memory.isScarce || this.copiedBytes + bytes <= OUTPUT_ALLOWANCE_BYTES;
-    if (this.isBackedUp || (!mayRun && this.bytes > 0)) account.wait = 'socket';
-    else account.wait = mayRun || memory.admit(account, bytes) ? null : 'memory';
-    if (account.wait !== 'memory') memory.stopWaiting(account);
-    if (account.wait === null) account.waitingSinceMs = null;
+    // Events do not count, or a steady flow of them would keep the reads from running.
+    const earlierBytes = this.copiedBytes - this.gathering.eventBytes - this.leaving.eventBytes;
+    const { aheadBytesMax } = memory;
+    let wait: ReplyAccount['wait'] = null;
+    if (memory.isScarce && earlierBytes + bytes > aheadBytesMax) {
+      if (bytes <= aheadBytesMax || earlierBytes > aheadBytesMax) wait = 'socket';
+      else if (!memory.admit(account, bytes)) wait = 'memory';
+    }
+    if (wait !== 'memory') memory.stopWaiting(account);
+    account.wait = wait;
     if (account.wait === 'socket' || this.isCounted) this.count();
     return account.wait === null;
   }
@@ -86,7 +91,7 @@ export class OutputQueue {
   mayPromise(bytes: number, promisedBytes: number): boolean {
     const totalBytes = this.bytes + bytes;
     if (totalBytes <= OUTPUT_ALLOWANCE_BYTES) return true;
-    if (this.isBackedUp || totalBytes > CLIENT_OUTPUT_BYTES_MAX / 2) return false;
+    if (totalBytes > CLIENT_OUTPUT_BYTES_MAX / 2) return false;
     return this.memory.mayPromise(bytes - promisedBytes);
   }
 
@@ -136,6 +141,10 @@ export class OutputQueue {
     else this.memory.count(this.account, copied, shared);
   }
 
+  countEvent(bytes: number): void {
+    this.gathering.eventBytes += bytes;
+  }
+
   /** Counts a frame of which `copiedBytes` are in the buffer, and `plannedBytes` were admitted. */
   countFrame(copiedBytes: number, sharedBytes: number, plannedBytes: number): void {
     const { account } = this;
@@ -166,8 +175,8 @@ export class OutputQueue {
   /** The connection is gone. A buffer that the socket may still hold is not reused. */
   discard(): void {
     this.isDiscarded = true;
-    this.account.wait = null;
     this.memory.stopWaiting(this.account);
+    this.account.wait = null;
     this.leaving.writer = this.joined = null;
     this.leaving.clear(this.pool, this.release);
     this.gathering.clear(this.pool, this.release);
@@ -181,14 +190,6 @@ export class OutputQueue {
     this.gathering.writer = null;
     this.discard();
     this.gathering.writer = writer;
-  }
-
-  /**
-   * The socket is full, and the next batch is ready. Earlier output does not count, so that a
-   * steady flow of events cannot keep the reads from running.
-   */
-  private get isBackedUp(): boolean {
-    return this.partBytes > 0 && this.gathering.length > OUTPUT_ALLOWANCE_BYTES;
   }
 
   private get copiedBytes(): number {

@@ -36,8 +36,8 @@ function burst(
   readsOf: (client: number) => Uint8Array[],
   withinMs = 0,
 ) {
-  server.clock.advance(1);
-  const peers = times(CLIENTS, () => server.client());
+  // These clients send no pings.
+  const peers = times(CLIENTS, () => server.client(40_000));
   server.log.automatic = false;
   let peakBytes = 0;
   const sent = peers.map((peer, client) => {
@@ -92,8 +92,8 @@ describe('clients that each send large reads between two writes are all answered
       stalled.reading = false;
       server.exchange(stalled, VALUES);
     }
-    expect(server.context.replyMemory.bytes).toBeGreaterThan(0.9 * UNREAD_BYTES_MAX);
-    burst(server, () => [WRITE, VALUES], OUTPUT_STALL_MS + 1_000);
+    expect(server.context.replyMemory.bytes).toBeGreaterThan(UNREAD_BYTES_MAX);
+    burst(server, () => [WRITE, VALUES], 4 * OUTPUT_STALL_MS);
   });
 });
 
@@ -128,7 +128,7 @@ it('reads between two writes are answered although other clients have since fill
     other.reading = false;
     server.exchange(other, VALUES);
   }
-  expect(server.context.replyMemory.bytes).toBeGreaterThan(0.9 * UNREAD_BYTES_MAX);
+  expect(server.context.replyMemory.bytes).toBeGreaterThan(UNREAD_BYTES_MAX);
   server.log.automatic = true;
   server.log.finish();
   server.clock.settle();

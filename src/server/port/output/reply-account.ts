@@ -1,4 +1,3 @@
-import { OUTPUT_STALL_MS } from '../../../common/base/limits.ts';
 import type { SharedValue } from '../../../core/state/tree/large-blobs.ts';
 
 /**
@@ -9,8 +8,6 @@ export type DropCause = 'stalled' | 'outgrown' | 'behind';
 
 /** The connection behind a `ReplyAccount`. */
 export interface ReplyHolder {
-  /** When the client's last byte arrived. */
-  readonly receivedMs: number;
   /** Runs the reads that wait for memory. */
   resumeReads(): void;
   /** While the socket is full: whether the client has taken any byte since the last call. */
@@ -35,23 +32,8 @@ export class ReplyAccount {
   idleChecks: number | null = null;
   /** What its next read waits for. */
   wait: 'socket' | 'memory' | null = null;
-  /** What that read is expected to add, and since when it has waited for memory. */
-  wantedBytes = 0;
-  waitingSinceMs: number | null = null;
 
   constructor(holder: ReplyHolder) {
     this.holder = holder;
-  }
-
-  /**
-   * Of the reads that wait for memory, the highest goes first. A small read passes large ones, and
-   * waiting raises a read only while its client still pings. So no live client waits for ever, and
-   * a crowd that has frozen, which shows only once each has its reply, delays nobody by its number.
-   */
-  priority(nowMs: number): number {
-    const sinceMs = this.waitingSinceMs ?? nowMs;
-    const waitedMs = nowMs - sinceMs;
-    const silentMs = nowMs - Math.max(this.holder.receivedMs, sinceMs);
-    return (waitedMs + 2 * OUTPUT_STALL_MS) / (silentMs + OUTPUT_STALL_MS) / this.wantedBytes;
   }
 }

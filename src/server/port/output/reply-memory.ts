@@ -28,6 +28,8 @@ import type { ReplyAccount } from './reply-account.ts';
 
 /** A stall is counted in checks, not in time, so that a pause of the server does not count. */
 const PROGRESS_CHECK_MS = 500;
+/** A read passes the waiting ones if the largest unsent reply is this many times its size. */
+const PASSING_RATIO = 8;
 
 export class ReplyMemory implements Flushable {
   /** The buffers beyond the allowances, and the orphans. */
@@ -37,6 +39,8 @@ export class ReplyMemory implements Flushable {
   readonly replyBytesMax: number;
   /** The expected replies to the reads that a write follows. `PendingRequests` keeps it. */
   promisedBytes = 0;
+  /** The size of all values that unsent replies share, orphans or not. */
+  private sharedBytes = 0;
   private readonly turn: EventLoopTurn;
   private readonly clock: Clock;
   /** How many unsent replies refer to each shared value. */
@@ -45,7 +49,9 @@ export class ReplyMemory implements Flushable {
   private readonly orphans = new Map<SharedValue, Row>();
   /** The accounts that have more output than their allowance, or wait for their socket. */
   private readonly holding = new Set<ReplyAccount>();
-  private readonly waiting = new Set<ReplyAccount>();
+  /** Oldest first. */
+  private readonly waiting: ReplyAccount[] = [];
+  private isNewestNext = false;
   private served: ReplyAccount | null = null;
   /** The largest of the accounts' replies; null if it must be found again. */
   private knownLargestBytes: number | null = null;
@@ -65,7 +71,7 @@ export class ReplyMemory implements Flushable {
 
   /** While this is false, there is room for any read, and no reply needs to be estimated. */
   get isScarce(): boolean {
-    return this.bytes >= this.bytesMax / 2 || this.waiting.size > 0;
+    return this.bytes >= this.bytesMax / 2 || this.waiting.length > 0;
   }
 
   /** What output that cannot wait may still take without closing a connection. */
@@ -73,12 +79,24 @@ export class ReplyMemory implements Flushable {
     return 2 * this.bytesMax - this.bytes;
   }
 
+  /**
+   * How far each connection's replies may run ahead of its socket while memory is scarce. It
+   * shrinks to the allowance, so that the last quarter of the limit stays free for larger replies.
+   */
+  get aheadBytesMax(): number {
+    return Math.max((0.75 * this.bytesMax - this.bytes) / 16, OUTPUT_ALLOWANCE_BYTES);
+  }
+
+  /** Memory would be scarce if all shared values became orphans. */
+  get isExposed(): boolean {
+    return this.bytes + this.sharedBytes >= this.bytesMax / 2;
+  }
+
   /** Whether a read may start that adds `bytes`. If not, `resumeReads` is called when it may. */
   admit(account: ReplyAccount, bytes: number): boolean {
-    if ((this.waiting.size === 0 || this.served === account) && this.hasRoom(bytes)) return true;
-    account.wantedBytes = bytes;
-    account.waitingSinceMs ??= this.clock.monotonicMs();
-    this.waiting.add(account);
+    const isNext = this.waiting.length === 0 || this.served === account;
+    if ((isNext && this.bytes < this.bytesMax) || this.mayPass(bytes)) return true;
+    if (account.wait !== 'memory') this.waiting.push(account);
     this.schedule();
     return false;
   }
@@ -96,7 +114,7 @@ export class ReplyMemory implements Flushable {
 
   /** Enforces the invariant after a frame of `frameBytes` that has been counted. */
   enforce(account: ReplyAccount, frameBytes: number): void {
-    if (frameBytes > account.largestBytes) this.knownLargestBytes = null;
+    if (frameBytes > (this.knownLargestBytes ?? frameBytes)) this.knownLargestBytes = frameBytes;
     account.largestBytes = Math.max(account.largestBytes, frameBytes);
     if (account.copiedBytes > CLIENT_OUTPUT_BYTES_MAX) this.drop(account);
     this.keepInvariant();
@@ -110,8 +128,8 @@ export class ReplyMemory implements Flushable {
     account.unplannedBytes = Math.min(account.unplannedBytes, countedBytes);
     account.hasOutgrown &&= countedBytes > 0;
     if (account.largestBytes > copiedBytes + sharedBytes) {
+      if (account.largestBytes === this.knownLargestBytes) this.knownLargestBytes = null;
       account.largestBytes = copiedBytes + sharedBytes;
-      this.knownLargestBytes = null;
     }
     if (countedBytes > 0 || sharedBytes > 0 || account.wait === 'socket') {
       this.holding.add(account);
@@ -120,7 +138,7 @@ export class ReplyMemory implements Flushable {
       this.cancelCheck?.();
       this.cancelCheck = null;
     }
-    if (this.waiting.size > 0) this.schedule();
+    if (this.waiting.length > 0 && this.bytes < this.bytesMax) this.schedule();
   }
 
   /** One more unsent reply refers to `value`, which comes from the znode in `row`. */
@@ -129,6 +147,7 @@ export class ReplyMemory implements Flushable {
     const replies = this.values.get(value) ?? 0;
     this.values.set(value, replies + 1);
     if (replies > 0) return;
+    this.sharedBytes += value.bytes.length;
     // This runs in the middle of a write, so connections are closed at the end of the turn.
     value.onOrphaned = () => {
       this.orphans.set(value, row);
@@ -147,79 +166,78 @@ export class ReplyMemory implements Flushable {
       return;
     }
     this.values.delete(value);
+    this.sharedBytes -= value.bytes.length;
     value.onOrphaned = null;
     if (this.orphans.delete(value)) this.bytes -= value.bytes.length;
   }
 
+  /** Call it before `account.wait` changes. */
   stopWaiting(account: ReplyAccount): void {
-    this.waiting.delete(account);
+    if (account.wait === 'memory') this.waiting.splice(this.waiting.indexOf(account), 1);
   }
 
-  /** Frees what stalled clients hold if it is needed, and serves the reads that wait. */
+  /**
+   * Frees what stalled clients hold if it is needed, and serves the reads that wait. The oldest and
+   * the newest take turns: a client shows that it has frozen only once it has its reply, so a crowd
+   * of them would delay every later read by their number.
+   */
   flush(): void {
     this.isScheduled = false;
     this.keepInvariant();
-    const nowMs = this.clock.monotonicMs();
-    while (this.waiting.size > 0) {
-      const next = most(this.waiting, (one) => one.priority(nowMs));
-      while (!this.hasRoom(next.wantedBytes)) if (!this.dropStalled()) return;
-      this.waiting.delete(next);
+    if (this.waiting.length > 0) this.dropDownTo(this.bytesMax - 1, isStalled);
+    while (this.waiting.length > 0 && this.bytes < this.bytesMax) {
+      const next = (this.isNewestNext ? this.waiting.pop() : this.waiting.shift()) as ReplyAccount;
+      this.isNewestNext = !this.isNewestNext;
+      next.wait = null;
       this.served = next;
       next.holder.resumeReads();
       this.served = null;
     }
   }
 
-  /**
-   * As in the invariant, the largest reply is not counted, which may be the new one. A reply leaves
-   * room for smaller ones, because on a slow link it can keep its memory for minutes.
-   */
-  private hasRoom(bytes: number): boolean {
-    const othersBytes = this.bytes + bytes - Math.max(this.largestBytes(), bytes);
-    return othersBytes + Math.min(bytes, this.bytesMax / 4) <= this.bytesMax;
+  /** On a slow link, large replies can keep their memory for minutes. Far smaller ones pass. */
+  private mayPass(bytes: number): boolean {
+    const largestBytes = this.largestBytes();
+    const fits = this.bytes + bytes <= 1.25 * this.bytesMax + largestBytes;
+    return fits && bytes * PASSING_RATIO <= largestBytes;
   }
 
   private largestBytes(): number {
-    if (this.holding.size === 0) return 0;
-    this.knownLargestBytes ??= most(this.holding, (one) => one.largestBytes).largestBytes;
-    return this.knownLargestBytes;
-  }
-
-  private keepInvariant(): void {
-    while (this.spareBytes < 0 && this.spareBytes + this.largestBytes() < 0) {
-      if (this.dropStalled()) continue;
-      this.drop(most(this.holding, (one) => one.unplannedBytes + this.orphanedBytesOf(one)));
-    }
-  }
-
-  /**
-   * Its share of the orphans. An orphan is freed only with its last reader, and the shares of the
-   * others grow with each one that is closed, so they are the next.
-   */
-  private orphanedBytesOf({ values }: ReplyAccount): number {
+    if (this.knownLargestBytes !== null) return this.knownLargestBytes;
     let bytes = 0;
-    for (const value of values)
-      if (value.isOrphaned) bytes += value.bytes.length / (this.values.get(value) as number);
+    for (const account of this.holding) bytes = Math.max(bytes, account.largestBytes);
+    this.knownLargestBytes = bytes;
     return bytes;
   }
 
-  /** Closes the connection that has been stalled for longest, among those that add memory. */
-  private dropStalled(): boolean {
-    if (this.holding.size === 0) return false;
-    const stalledMsOf = (one: ReplyAccount): number => {
-      const idleMs = (one.idleChecks ?? 0) * PROGRESS_CHECK_MS;
-      return idleMs > OUTPUT_STALL_MS && one.copiedBytes + this.orphanedBytesOf(one) > 0
-        ? idleMs
-        : 0;
-    };
-    const account = most(this.holding, stalledMsOf);
-    if (stalledMsOf(account) === 0) return false;
-    account.holder.dropForMemory('stalled');
-    return true;
+  private keepInvariant(): void {
+    while (this.spareBytes < 0 && this.spareBytes + this.largestBytes() < 0)
+      this.dropDownTo(2 * this.bytesMax + this.largestBytes(), () => true);
+  }
+
+  /**
+   * Closes stalled connections first, and then those with the most unasked output. An orphan is
+   * freed only with its last reader, so its readers share its size, and stay together in the order.
+   */
+  private dropDownTo(bytesMax: number, mayDrop: (account: ReplyAccount) => boolean): void {
+    if (this.bytes <= bytesMax) return;
+    const victims = [];
+    for (const account of this.holding) {
+      if (!mayDrop(account)) continue;
+      const orphans = account.values.filter(({ isOrphaned }) => isOrphaned);
+      if (account.copiedBytes === 0 && orphans.length === 0) continue;
+      let bytes = isStalled(account) ? account.copiedBytes : account.unplannedBytes;
+      for (const one of orphans) bytes += one.bytes.length / (this.values.get(one) as number);
+      const row = this.orphans.get(orphans[0] as SharedValue) ?? 0;
+      victims.push({ account, rank: isStalled(account) ? 0 : 1, bytes, row });
+    }
+    victims.sort((a, b) => a.rank - b.rank || b.bytes - a.bytes || a.row - b.row);
+    for (const { account } of victims) if (this.bytes > bytesMax) this.drop(account);
   }
 
   private drop(account: ReplyAccount): void {
-    account.holder.dropForMemory(account.hasOutgrown ? 'outgrown' : 'behind');
+    const cause = account.hasOutgrown ? 'outgrown' : 'behind';
+    account.holder.dropForMemory(isStalled(account) ? 'stalled' : cause);
     if (CHECKS) check(!this.holding.has(account), 'a dropped connection holds no memory');
   }
 
@@ -231,7 +249,7 @@ export class ReplyMemory implements Flushable {
         account.idleChecks = account.holder.checkProgress() ? 0 : account.idleChecks + 1;
         this.watchProgress();
       }
-      if (this.waiting.size > 0) this.schedule();
+      if (this.waiting.length > 0) this.schedule();
     });
   }
 
@@ -242,18 +260,6 @@ export class ReplyMemory implements Flushable {
   }
 }
 
-/** The first account with the highest score. There must be one. */
-function most(
-  accounts: Iterable<ReplyAccount>,
-  scoreOf: (account: ReplyAccount) => number,
-): ReplyAccount {
-  let best: ReplyAccount | undefined;
-  let bestScore = Number.NEGATIVE_INFINITY;
-  for (const account of accounts) {
-    const score = scoreOf(account);
-    if (score <= bestScore) continue;
-    best = account;
-    bestScore = score;
-  }
-  return best as ReplyAccount;
+function isStalled({ idleChecks }: ReplyAccount): boolean {
+  return (idleChecks ?? 0) * PROGRESS_CHECK_MS > OUTPUT_STALL_MS;
 }

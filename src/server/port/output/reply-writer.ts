@@ -380,6 +380,7 @@ export class ReplyWriter implements BodyWriter {
     this.isWriting = false;
     this.traffic.packetsSent++;
     this.owner.context.traffic.packetsSent++;
+    if (kind === 'events') this.output.countEvent(end - this.replyAt);
     if (this.sharedBytes === 0 && this.output.bytes <= OUTPUT_ALLOWANCE_BYTES) return;
     const plannedBytes = kind === 'reads' ? this.plannedBytes : 0;
     this.output.countFrame(end - this.replyAt, this.sharedBytes, plannedBytes);

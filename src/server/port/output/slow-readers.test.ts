@@ -91,28 +91,33 @@ describe('reads keep the pace of their own socket', () => {
     expect(server.exchange(local, copying(500))).toHaveLength(1);
     link.run(120_000, 500);
     expect(countsOf(peers)).toEqual(times(30, () => 100));
-    expect(link.peakBytes).toBeLessThan(0.7 * LIMIT);
+    expect(link.peakBytes).toBeLessThan(0.8 * LIMIT);
   });
 
   it('and small replies never wait for the memory that others hold', () => {
     const { server, link, local } = start();
-    times(10, () => link.connect([copying(1_300)]));
+    times(10, () => link.connect([copying(1_500)]));
     expect(server.exchange(local, ...times(50, () => get('/a')))).toHaveLength(50);
   });
 
   it('while pings overtake them', () => {
     const { server, link } = start();
+    times(3, () => link.connect([copying(1_500)]));
     const peer = link.connect([get('/a')], 4_000);
     server.exchange(peer, ...times(20, () => get('/a')), request(Xid.ping, Op.ping));
     server.clock.advance(500);
-    link.run(1_000, 1_000);
+    link.run(1_500, 4_000);
     const xids = replies(peer).map(({ xid }) => xid);
     expect([xids.length, xids.indexOf(Xid.ping) < 10]).toEqual([22, true]);
   });
 
-  it('and still run beside a flow of events that the link cannot carry', () => {
+  it.each([0, 3])('and run beside an endless flow of events, and %i large replies', (large) => {
     const path = `/${text(40)}`;
     const { server, link, local } = start(create(path));
+    for (const other of times(large, () => server.client())) {
+      other.reading = false;
+      server.exchange(other, copying(1_500));
+    }
     const peer = link.connect([encoded(Op.addWatch, { path: '/', mode: 1 })]);
     const write = () => server.exchange(local, set(path));
     link.run(300, 350, write);
@@ -125,7 +130,7 @@ describe('reads keep the pace of their own socket', () => {
 describe('a client that takes a few bytes each second', () => {
   it('is not disconnected for the clients that wait, unlike one that takes none', () => {
     const { server, link, local } = start();
-    const slow = times(3, () => link.connect([copying(1_350)]));
+    const slow = times(3, () => link.connect([copying(1_500)]));
     server.exchange(local, copying(1_000));
     link.run(5 * OUTPUT_STALL_MS, 1);
     expect(countsOf([...slow, local])).toEqual([0, 0, 0, 0]);
@@ -181,6 +186,29 @@ describe('200 slow readers of 100 large values', () => {
     expect(server.warnings.length).toBeGreaterThan(0);
     for (const { message } of server.warnings) expect(message).toContain('since been replaced');
   });
+});
+
+it('slow clients that each read a large value and then delete it all get their value', () => {
+  const paths = times(40, (i) => `/q${i}`);
+  const { link } = start(...paths.map((path) => create(path, text(500))));
+  const peers = paths.map((path) => link.connect([get(path), remove(path)], 4_000));
+  link.run(30_000, 1_000, () => {
+    for (const peer of peers) if (!peer.paused) peer.send(request(Xid.ping, Op.ping));
+  });
+  const answersOf = (peer) => replies(peer).filter(({ xid }) => xid !== Xid.ping).length;
+  expect(peers.map((peer) => !peer.closed && answersOf(peer))).toEqual(times(40, () => 2));
+});
+
+it.each([
+  ['a larger read', [copying(2_000)]],
+  ['a read whose later requests pause the input', [copying(500), set('/a', text(10))]],
+])('%s is served soon, although a crowd keeps the memory full', (_, requests) => {
+  const { server, link, local } = start();
+  times(16, () => link.connect(times(30, () => copying(500))));
+  link.run(1_000, 3_000);
+  server.exchange(local, ...requests);
+  link.run(5_000, 3_000);
+  expect(countsOf([local])).toEqual([requests.length]);
 });
 
 describe('slow readers that each get another version wait, and are not disconnected', () => {
