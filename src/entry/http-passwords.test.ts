@@ -56,6 +56,23 @@ it.each(ROUTES)('%s refuses a password that --auth-file would change', async (ro
   }
 });
 
+it.each([
+  ['digest', 'utf8', 'grÃ¼n'],
+  ['digest', 'latin1', 'grün'],
+  ['Basic', 'utf8', 'grün'],
+  ['Basic', 'latin1', 'gr\uFFFDn'],
+] as const)('%s in %s logs in with the password, and still as %s', async (scheme, charset, was) => {
+  const { http, store } = await start();
+  const data = Buffer.from('ann:grün', charset).toString(scheme === 'Basic' ? 'base64' : 'latin1');
+  const client = http.with({ headers: { authorization: `${scheme} ${data}` } });
+  const statuses = [];
+  for (const password of ['grün', was, 'grön']) {
+    await store(digestOf('ann', password));
+    statuses.push((await client.send('GET', 'node?path=/a')).status);
+  }
+  expect(statuses).toEqual([200, 200, 403]);
+});
+
 it.each(ROUTES)('%s takes an ambiguous id only beside a usable one', async (route) => {
   const { zk, write, storedBy } = await start();
   const before = await zk.exists('/a');

@@ -67,7 +67,7 @@ it('accepts only Basic and the schemes of the AdminServer', () => {
       host,
     ).auth;
   for (const header of ['digest a:b', `Basic ${btoa('a:b')}`]) {
-    expect(authOf(header)).toEqual({ scheme: 'digest', data: 'a:b' });
+    expect(authOf(header)).toEqual({ scheme: 'digest', readings: ['a:b'] });
   }
   for (const header of ['local token', `Bearer ${btoa('a:b')}`, `Basic ${btoa('a')}`]) {
     expect(() => authOf(header)).toThrow('must be Basic');

@@ -1,3 +1,4 @@
+import { isUtf8 } from 'node:buffer';
 import { isIP } from 'node:net';
 import { hostname } from 'node:os';
 import type { Stream } from '../../../common/io/network.ts';
@@ -86,8 +87,18 @@ function parseAuthorization(header: string | null): Principal['auth'] {
   if (header === null) return null;
   const [, name = '', data = ''] = /^(\S+) *(.*)$/.exec(header) ?? [];
   const scheme = name.toLowerCase();
-  if (['digest', 'ip', 'x509'].includes(scheme)) return { scheme, data };
-  const decoded = Buffer.from(data, 'base64').toString();
-  if (scheme === 'basic' && decoded.includes(':')) return { scheme: 'digest', data: decoded };
+  if (['digest', 'ip', 'x509'].includes(scheme))
+    return { scheme, readings: readingsOf(Buffer.from(data, 'latin1'), 'latin1') };
+  const decoded = Buffer.from(data, 'base64');
+  if (scheme === 'basic' && decoded.includes(':'))
+    return { scheme: 'digest', readings: readingsOf(decoded, 'utf8') };
   throw new HttpError(401, 'authFailed', 'Authorization must be Basic, or "digest USER:PASSWORD"');
+}
+
+/**
+ * The header names no encoding: curl sends UTF-8, and Python's `requests` sends Latin-1. Stored ACLs
+ * may have the hash of the bytes as read in the header's `usual` encoding, so that logs in too.
+ */
+function readingsOf(bytes: Buffer, usual: 'utf8' | 'latin1'): string[] {
+  return [...new Set([bytes.toString(isUtf8(bytes) ? 'utf8' : 'latin1'), bytes.toString(usual)])];
 }

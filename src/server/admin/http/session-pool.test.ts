@@ -8,7 +8,7 @@ const ADMIN: Principal = {
   address: '192.0.2.1',
   subject: 'CN=admin',
   uris: ['spiffe://example.org/admin'],
-  auth: { scheme: 'digest', data: 'super:admin' },
+  auth: { scheme: 'digest', readings: ['super:admin'] },
 };
 
 function newPool() {
@@ -29,9 +29,9 @@ it.each<[string, Partial<Principal>]>([
   ['another subject', { subject: 'CN=app' }],
   ['no subject', { subject: undefined }],
   ['another URI name', { uris: ['spiffe://example.org/app'] }],
-  ['another user', { auth: { scheme: 'digest', data: 'app:admin' } }],
-  ['another password', { auth: { scheme: 'digest', data: 'super:wrong' } }],
-  ['another scheme', { auth: { scheme: 'ip', data: 'super:admin' } }],
+  ['another user', { auth: { scheme: 'digest', readings: ['app:admin'] } }],
+  ['another password', { auth: { scheme: 'digest', readings: ['super:wrong'] } }],
+  ['another scheme', { auth: { scheme: 'ip', readings: ['super:admin'] } }],
   ['no credentials', { auth: null }],
 ])('gives a caller with %s its own session', async (_, difference) => {
   const sessionOf = newPool();

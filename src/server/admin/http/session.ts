@@ -28,7 +28,8 @@ export interface Principal {
   /** Of a certificate that the client port would accept. */
   readonly subject: string | undefined;
   readonly uris: readonly string[];
-  readonly auth: { readonly scheme: string; readonly data: string } | null;
+  /** The session logs in with each text in `readings`. */
+  readonly auth: { readonly scheme: string; readonly readings: readonly string[] } | null;
 }
 
 export type SessionUse = NonNullable<Stream['inProcess']>;
@@ -111,7 +112,8 @@ export class InProcessSession {
     });
     await this.exchange(writer);
     if (auth !== null) {
-      await this.call(Op.auth, { type: 0, scheme: auth.scheme, auth: Buffer.from(auth.data) });
+      for (const text of auth.readings)
+        await this.call(Op.auth, { type: 0, scheme: auth.scheme, auth: Buffer.from(text) });
     }
     await this.call(Op.ping, null);
     const { attachment, readOnlySession } = this.connection;
