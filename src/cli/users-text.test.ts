@@ -124,7 +124,7 @@ describe('a password', () => {
     expect([...hashing.map(fullName), 'shell'].sort()).toEqual(Object.keys(MAKERS).sort());
   });
 
-  describe.each(Object.entries(MAKERS))('from %s', (_, make) => {
+  describe.each(Object.entries(MAKERS))('from %s', (name, make) => {
     it.each(['grün 😀', ' a\tb', 'a:b', '#a"b\\'])('%j logs in everywhere', async (password) => {
       const path = `/made-${++count}`;
       expect((await make(path, password)).code).toBe(0);
@@ -137,6 +137,20 @@ describe('a password', () => {
         expect((await make(`/made-${++count}`, password)).code).not.toBe(0);
       },
     );
+
+    // As in zkCli, the shell keeps the hashes of an ensemble that has another digestAlg.
+    it
+      .skipIf(name === 'shell')
+      .each([
+        Buffer.alloc(16, 'secret').toString('base64'),
+        Buffer.alloc(32, 'secret').toString('base64'),
+        Buffer.alloc(32, 'secret').toString('hex'),
+      ])('%j, which looks like a hash, logs in or is refused', async (password) => {
+      const path = `/made-${++count}`;
+      const { code } = await make(path, password);
+      if (name !== 'tenants digest') return expect(code).toBe(2);
+      expect(await readWithEachLogin(path, password)).toEqual([true, true, true]);
+    });
 
     it('is not cut at a comma', async () => {
       const path = `/made-${++count}`;

@@ -153,8 +153,9 @@ describe('digest ACLs', () => {
     expect((await quoll(`get ${path} --auth digest:user:pa:ss`)).out).toBe('data');
   });
 
-  it('keeps a hash of another algorithm, with a warning', async () => {
-    const acl = `digest:user:${Buffer.alloc(32).toString('base64')}:r,world:anyone:a`;
+  it("keeps a hash of another algorithm beside the user's usable one, with a warning", async () => {
+    const entries = [32, 20].map((n) => `digest:user:${Buffer.alloc(n).toString('base64')}:r`);
+    const acl = `${entries},world:anyone:a`;
     expect(await quoll(`create /d5 x --acl ${acl}`)).toMatchObject(failure(0, '--digest-alg'));
     expect((await quoll('acl /d5')).out).toBe(`${acl}\n`);
   });
@@ -172,7 +173,7 @@ describe('digest ACLs', () => {
   });
 
   it('removes an ambiguous id without a warning', async () => {
-    await quoll(`create /d8 x --acl digest:user:${generated}:r,world:anyone:a`);
+    await quoll(`shell create /d8 x digest:user:${generated}:r,world:anyone:a`);
     expect(await quoll(`acl /d8 --remove digest:user:${generated}:r`)).toMatchObject({
       code: 0,
       err: '',

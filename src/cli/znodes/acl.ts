@@ -3,7 +3,7 @@ import { attempt } from '../../common/base/attempt.ts';
 import { printable } from '../../common/base/printable.ts';
 import { type AclList, entryText, parseAcl } from '../../common/subtree/acl.ts';
 import { changeAcls, listAcls } from '../../common/subtree/change-acl.ts';
-import { hashPasswords, isAmbiguous, userOf } from '../../common/subtree/digest.ts';
+import { hashPasswords, hashTest, isAmbiguous, userOf } from '../../common/subtree/digest.ts';
 import { hasCode } from '../../common/subtree/errors.ts';
 import { somePaths } from '../../common/subtree/paths.ts';
 import { confirm } from '../connection/operator.ts';
@@ -40,19 +40,26 @@ export function usableAcl(
   terminal: Terminal | null,
 ): AclList {
   try {
-    return hashPasswords(acl, digestAlg, terminal === null ? 'revoke' : 'grant').map(
-      (hashed, i) => {
-        const entry = acl[i] ?? hashed;
-        if (!isAmbiguous(entry, digestAlg)) return hashed;
-        const outcome =
-          digestAlg === undefined
-            ? 'is kept, because it looks like a hash other than SHA-1; if it is a password, pass --digest-alg SHA1'
-            : `is hashed as a password, although it looks like a hash other than ${digestAlg}; if it is a hash, pass its algorithm in --digest-alg`;
-        if (terminal !== null)
-          printWarning(terminal, printable(`the digest id of ${userOf(entry.id)} ${outcome}`));
-        return digestAlg === undefined ? entry : hashed;
-      },
+    const hashed = hashPasswords(acl, digestAlg, terminal === null ? 'revoke' : 'grant');
+    const result = acl.map((entry, i) =>
+      digestAlg === undefined && isAmbiguous(entry) ? entry : (hashed[i] ?? entry),
     );
+    if (terminal === null) return result;
+    const admitted = result.filter(hashTest(digestAlg ?? 'SHA1')).map(({ id }) => userOf(id));
+    for (const { id } of acl.filter((entry) => isAmbiguous(entry, digestAlg))) {
+      const subject = `the digest id of ${printable(userOf(id))}`;
+      // If it is a password and is kept, that user cannot log in.
+      if (!admitted.includes(userOf(id)))
+        throw new InvocationError(
+          `${subject} could hold a password, or a hash other than SHA-1; name the servers' digestAlg in --digest-alg or QUOLL_DIGEST_ALG, which is SHA1 unless they set another`,
+        );
+      const outcome =
+        digestAlg === undefined
+          ? 'is kept, because it looks like a hash other than SHA-1; if it is a password, pass --digest-alg SHA1'
+          : `is hashed as a password, although it looks like a hash other than ${digestAlg}; if it is a hash, pass its algorithm in --digest-alg`;
+      printWarning(terminal, `${subject} ${outcome}`);
+    }
+    return result;
   } catch (error) {
     throw hasCode(error, 'invalidACL') ? new InvocationError(printable(error.message)) : error;
   }
