@@ -1,9 +1,12 @@
 import type { Command, Option } from 'commander';
+import type { Client } from '../../client/client.ts';
 import { childPath, parentPath } from '../../common/base/path.ts';
 import { printable } from '../../common/base/printable.ts';
 import { compareNatural } from '../../common/subtree/order.ts';
 import { Logins } from '../connection/logins.ts';
 import { REPLY_BYTES_MAX } from '../connection/servers.ts';
+import { fillFromLocalServer } from '../defaults/config-option.ts';
+import { hasOption } from '../defaults/options.ts';
 import { ZNODE_COMMANDS } from '../znodes/run.ts';
 import { type Location, parseLocation } from '../znodes/sessions.ts';
 import { splitTyped } from './words.ts';
@@ -36,14 +39,15 @@ export async function candidatesFor(program: Command, line: string): Promise<Com
 
 interface Position {
   command: Command;
-  operands: number;
+  /** Those before the cursor. */
+  readonly operands: string[];
   /** The option whose value is at the cursor. */
   option: Option | undefined;
   readonly values: Record<string, string | boolean>;
 }
 
 function positionAfter(program: Command, words: readonly string[]): Position {
-  const at: Position = { command: program, operands: 0, option: undefined, values: {} };
+  const at: Position = { command: program, operands: [], option: undefined, values: {} };
   for (const word of words) {
     const child = at.command.commands.find((one) => one.name() === word);
     if (at.option !== undefined) {
@@ -55,7 +59,7 @@ function positionAfter(program: Command, words: readonly string[]): Position {
       if (option?.required && value === undefined) at.option = option;
       else if (option !== undefined) at.values[option.attributeName()] = value ?? true;
     } else if (child !== undefined) at.command = child;
-    else at.operands++;
+    else at.operands.push(word);
   }
   return at;
 }
@@ -76,14 +80,14 @@ async function candidatesAt(at: Position, word: string): Promise<Completion['can
       .visibleCommands(command)
       .map((child) => ({ text: child.name(), description: child.description() }));
   }
-  const argument = command.registeredArguments[at.operands];
+  const argument = command.registeredArguments[at.operands.length];
   const name = argument?.name() ?? '';
   if (!ZNODE_COMMANDS.has(command) || !ZNODE_ARGUMENTS.includes(name)) {
     return choices(argument?.argChoices);
   }
   try {
     const location = parseLocation(word || '/');
-    return location === null ? 'files' : choices(await znodePaths(location, withOptions(at)));
+    return location === null ? 'files' : choices(await znodePaths(location, at));
   } catch {
     // An error message would garble the line that is being edited.
     return [];
@@ -91,23 +95,33 @@ async function candidatesAt(at: Position, word: string): Promise<Completion['can
 }
 
 /** Gives the command the options that it would have after parsing the line. */
-function withOptions({ command, values }: Position): Command {
+async function setOptions({ command, values }: Position): Promise<void> {
   for (const option of command.options) {
     const value = process.env[option.envVar ?? ''];
     if (value !== undefined) command.setOptionValueWithSource(option.attributeName(), value, 'env');
   }
   for (const [name, value] of Object.entries(values))
     command.setOptionValueWithSource(name, value, 'cli');
-  return command;
+  await fillFromLocalServer(command);
 }
 
-async function znodePaths({ servers, path }: Location, command: Command): Promise<string[]> {
-  // The line is unfinished, so only the ensemble of --server is sure to own the credentials.
-  const zk = await new Logins(command, []).connect(servers ?? command.opts().server, 'source', {
+async function connectTo(servers: string | undefined, at: Position): Promise<Client> {
+  await setOptions(at);
+  const { command } = at;
+  const [first] = hasOption(command, 'toAuth') ? at.operands.map(parseLocation) : [];
+  // Before the second operand, only the ensemble of --server is sure to own the credentials.
+  const hosts = first === undefined ? [] : [first === null ? null : first.servers, servers];
+  const logins = new Logins(command, hosts);
+  const side = first === undefined ? 'source' : 'destination';
+  return logins.connect(servers ?? command.opts().server, side, {
     connectTimeoutMs: TIMEOUT_MS,
     requestTimeoutMs: TIMEOUT_MS,
     maxFrameBytes: REPLY_BYTES_MAX,
   });
+}
+
+async function znodePaths({ servers, path }: Location, at: Position): Promise<string[]> {
+  const zk = await connectTo(servers, at);
   try {
     const parent = parentPath(path);
     const paths = (await zk.getChildren(parent))

@@ -116,7 +116,8 @@ export class Logins {
     const getsInherited = isOneEnsemble(servers, targets.inherited);
     if (getsTyped && getsInherited) return { args, env };
     const ownValue = (name: (typeof CREDENTIALS)[number]): unknown => {
-      if (getsTyped) return this.isTyped(name) ? args[name] : undefined;
+      if (!this.isTyped(name)) return getsInherited ? args[name] : undefined;
+      if (getsTyped) return args[name];
       // An option that was typed for the other ensemble hides the variable in `args`.
       return getsInherited && name !== 'kerberos' ? env[variableOf(name)] : undefined;
     };

@@ -154,6 +154,27 @@ it('a command in the shell, and completion, send no password to another host', a
   expect(received).not.toContain(PASSWORD);
 });
 
+it('a command in the shell does not send the password without the TLS of the shell', async () => {
+  vi.stubEnv('QUOLL_SERVER', other);
+  vi.stubEnv('QUOLL_AUTH', AUTH);
+  vi.stubEnv('QUOLL_TLS_CA', `${dir}/ca.pem`);
+  await quoll('shell', `diff /app ${other}/app\ndiff ${other}/app /app\n`);
+  expect(received.includes(PASSWORD)).toBe(false);
+});
+
+it.each([
+  `cp HOME/app --auth ${AUTH} OTHER/pri`,
+  `cp HOME/app --auth ${AUTH} --to-plain /pri`,
+  `get --config CONFIG --auth ${AUTH} /pri`,
+])('completion of "%s" sends QUOLL_SERVER no password of another ensemble', async (form) => {
+  vi.stubEnv('QUOLL_SERVER', other);
+  const config = file('zoo.cfg', `dataDir=/absent\nclientPort=${run.server.port}\n`);
+  const line = form.replace('HOME', home).replace('OTHER', other);
+  const typed = `quoll ${line.replace('CONFIG', `'${config}'`)}`;
+  expect((await runWithStdio(['completion', '--', 'fish', typed])).out).toContain('/private');
+  expect(received.includes(PASSWORD)).toBe(false);
+});
+
 it('the credentials belong to --config before QUOLL_SERVER, and to --server before both', async () => {
   vi.stubEnv('QUOLL_AUTH', AUTH);
   vi.stubEnv('QUOLL_SERVER', other);

@@ -33,13 +33,18 @@ export function useLocalServerOptions(program: Command): void {
     const needsOperand = hasOperand(command) && operand?.required === true;
     if (needsOperand) operand.argOptional();
     command.hook('preAction', async () => {
-      setDirectoryFromDataDir(command);
-      await setDefaults(command);
-      await setServerFromDataDir(command);
+      await fillFromLocalServer(command);
       if (needsOperand && command.processedArgs[0] === undefined)
         command.error(`error: missing required argument '${operand.name()}', or --config`);
     });
   }
+}
+
+/** Applies `--config` and `--data-dir` to a command whose other options are complete. */
+export async function fillFromLocalServer(command: Command): Promise<void> {
+  setDirectoryFromDataDir(command);
+  await setDefaults(command);
+  await setServerFromDataDir(command);
 }
 
 function takesLocalServer(command: Command): boolean {
