@@ -42,6 +42,17 @@ describe('shared bodies', () => {
     expect(memory.bytes).toBe(0);
   });
 
+  it('count as the largest reply before their frame ends, and close nobody else', () => {
+    const memory = newMemory();
+    const list = new SharedValue(new Uint8Array(10 * MIB));
+    list.orphan();
+    outputOf(memory).output.share(list, 1);
+    const { output } = outputOf(memory);
+    output.writer.raw(new Uint8Array(100_000));
+    output.countFrame(100_000, 0, 0);
+    expect([output.bytes, memory.spareBytes < 0]).toEqual([100_000, true]);
+  });
+
   it('keep their place among copied bytes under any order of flushes and drains', () => {
     const step = fc.tuple(
       fc.constantFrom('copy', 'share', 'seal', 'flush', 'block', 'drain'),

@@ -114,8 +114,7 @@ export class ReplyMemory implements Flushable {
 
   /** Enforces the invariant after a frame of `frameBytes` that has been counted. */
   enforce(account: ReplyAccount, frameBytes: number): void {
-    if (frameBytes > (this.knownLargestBytes ?? frameBytes)) this.knownLargestBytes = frameBytes;
-    account.largestBytes = Math.max(account.largestBytes, frameBytes);
+    this.noteReply(account, frameBytes);
     if (account.copiedBytes > CLIENT_OUTPUT_BYTES_MAX) this.drop(account);
     this.keepInvariant();
   }
@@ -144,6 +143,9 @@ export class ReplyMemory implements Flushable {
   /** One more unsent reply refers to `value`, which comes from the znode in `row`. */
   retain(account: ReplyAccount, value: SharedValue, row: Row): void {
     account.values.push(value);
+    // The reply may send events to others before it ends, and those enforce the invariant.
+    this.holding.add(account);
+    this.noteReply(account, value.bytes.length);
     const replies = this.values.get(value) ?? 0;
     this.values.set(value, replies + 1);
     if (replies > 0) return;
@@ -200,6 +202,11 @@ export class ReplyMemory implements Flushable {
     const largestBytes = this.largestBytes();
     const fits = this.bytes + bytes <= 1.25 * this.bytesMax + largestBytes;
     return fits && bytes * PASSING_RATIO <= largestBytes;
+  }
+
+  private noteReply(account: ReplyAccount, bytes: number): void {
+    if (bytes > (this.knownLargestBytes ?? bytes)) this.knownLargestBytes = bytes;
+    account.largestBytes = Math.max(account.largestBytes, bytes);
   }
 
   private largestBytes(): number {
