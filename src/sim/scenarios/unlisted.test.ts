@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import { silentLogger } from '../../common/io/logger.ts';
 import { type BootstrapSummary, decodeSummary } from '../../server/cluster/bootstrap/summary.ts';
 import { FrameType } from '../../server/cluster/transport/frames.ts';
@@ -208,6 +208,17 @@ describe('a server that only its own file lists', () => {
     expect(await site.names(4)).toEqual(['']);
   });
 
+  it('gets nothing from a voter that has stored the protecting write, but not applied it', async () => {
+    const site = await KeylessEnsemble.formed();
+    const replicas = [2, 3].map((id) => site.statuses.get(id).clients.context.replica);
+    const { applier } = replicas.find(({ isLeading }) => !isLeading);
+    vi.spyOn(applier, 'run').mockImplementation(() => {});
+    await site.protect(SECRET);
+    site.startWith(4, ownFile);
+    await site.wait(6);
+    expect([2, 3, 4].map((id) => site.hasOnDisk(id, SECRET))).toEqual([true, true, false]);
+  });
+
   it('creates no second ensemble with a majority of newcomers', async () => {
     const site = await KeylessEnsemble.formed();
     await site.protect(SECRET);
@@ -268,6 +279,16 @@ describe('a protected ensemble', () => {
     expect(THREE.filter((id) => site.hasOnDisk(id, 'afterwards'))).toEqual([]);
     expect(site.serving()).toEqual([4, 5, 6]);
     for (const id of THREE) expect(site.reasons(id)).toContain('not-listed');
+  });
+
+  it('grows again after a recovery', async () => {
+    const site = await formed();
+    for (const id of [2, 3]) site.retire(id, 'kill');
+    await site.wait(40);
+    await site.recover(1);
+    site.server(2).wipe();
+    for (const id of [2, 3]) site.restart(id);
+    await expectVoters(site, THREE);
   });
 
   it('takes back a voter that has lost its disk', async () => {

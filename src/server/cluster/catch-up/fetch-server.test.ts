@@ -42,6 +42,8 @@ class Bench {
   /** Earlier entries are kept only as history. */
   firstRecentSlot = 0;
   hello: Partial<Greeting> = {};
+  /** The last slot that the receiver may get. */
+  lastSlot = Number.POSITIVE_INFINITY;
   opened = 0;
   /** The slots at which reads of the log began. */
   readonly reads: number[] = [];
@@ -80,6 +82,7 @@ class Bench {
         const entries = readable.filter((each) => each >= slot).map(entryAt);
         return entries[0]?.slot === slot ? entries : null;
       },
+      lastSlotFor: () => this.lastSlot,
       historyBytes: 0,
       logBytes: () => 0,
       bytesAppended: 0,
@@ -158,6 +161,13 @@ test('a receiver that gets no entries gets an anchor to compare its history with
   await behind.fetch(3);
   expect(ahead.frames).toEqual([FrameType.entries, FrameType.fetchEnd]);
   expect(behind.frames.slice(0, 2)).toEqual([FrameType.entries, FrameType.snapshot]);
+});
+
+test('a receiver gets no snapshot from after the last slot that it may have', async () => {
+  const bench = new Bench([], 9, 5);
+  bench.lastSlot = 5;
+  await bench.fetch(3);
+  expect([bench.frames, bench.opened]).toEqual([[FrameType.fetchEnd], 0]);
 });
 
 test('a server that began with a snapshot and knows no anchor sends its ballot ranges', async () => {

@@ -2,6 +2,7 @@ import type { Anchor } from '../../../common/base/anchor.ts';
 import { OBSERVER_FETCHES_MAX } from '../../../common/base/limits.ts';
 import type { Reader } from '../../../common/base/reader.ts';
 import type { Logger } from '../../../common/io/logger.ts';
+import type { Stream } from '../../../common/io/network.ts';
 import { putEntries } from '../../../core/paxos/codec.ts';
 import type { Entry } from '../../../core/paxos/entry.ts';
 import { recordBytesOf } from '../../storage/log/log-size.ts';
@@ -31,6 +32,8 @@ export interface FetchSource extends LogPinSource {
   readonly beginning: Anchor;
   /** The log on disk is decided up to this slot, and can no longer change. */
   readonly decidedSlot: number;
+  /** See `DataGuard.lastSlotFor`. */
+  lastSlotFor(hello: Greeting, stream: Stream): number;
   readLog(fromSlot: number, maxBytes: number): Promise<Entry[] | null>;
   /** About how many bytes the log has from one slot up to another. */
   logBytes(fromSlot: number, toSlot: number): number;
@@ -156,6 +159,10 @@ class FetchRequestHandler implements FrameHandler {
     this.onDrained?.();
   }
 
+  private get lastSlot(): number {
+    return this.source.lastSlotFor(this.hello, this.frames.stream);
+  }
+
   private async serve(fromSlot: number, isForeign: boolean): Promise<void> {
     const { source } = this;
     if (this.hello.isUrgent === true && !isForeign) this.prepareSnapshot(fromSlot);
@@ -166,7 +173,7 @@ class FetchRequestHandler implements FrameHandler {
     while (!this.isClosed) {
       // Take the decided slot before reading: an entry read earlier may be replaced by a decided
       // one.
-      const { decidedSlot } = source;
+      const decidedSlot = Math.min(source.decidedSlot, this.lastSlot);
       if (slot > decidedSlot || isForeign) {
         if (slot === fromSlot) this.sendAnchor(Math.min(slot - 1, decidedSlot));
         break;
@@ -289,6 +296,7 @@ class FetchRequestHandler implements FrameHandler {
       this.source.ensureSnapshot('repair');
       return;
     }
+    if (snapshot.slot > this.lastSlot) return await snapshot.close();
     this.announce(snapshot);
     // This receiver asks its other peers for the log before it takes a snapshot.
     if (this.hello.wantsHistory === true) await snapshot.close();

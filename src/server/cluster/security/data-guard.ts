@@ -23,6 +23,8 @@ export interface DataGuardOptions {
   readonly lists: (serverId: number) => boolean;
   /** Whether the tree has anything that an anonymous client may not read. Must be cheap. */
   readonly isProtected: () => boolean;
+  /** The slot whose state `isProtected` describes. */
+  readonly appliedSlot: () => number;
   /** The tree has become protected, so the open connections must be checked again. */
   readonly onProtected: () => void;
   readonly nowMs: () => number;
@@ -40,13 +42,26 @@ export class DataGuard implements PeerDataGuard {
   }
 
   refusalOf(hello: Hello, stream: Stream): JoinRefusal | null {
-    const { trustsAllPeers, lists, isProtected } = this.options;
+    const refusal = this.refusalIfProtected(hello, stream);
+    return refusal === 'unlisted' && !this.options.isProtected() ? null : refusal;
+  }
+
+  /**
+   * The last slot that an admitted caller may fetch. While this server catches up, its disk is
+   * ahead of its tree, so an open tree says nothing about later entries or a received snapshot.
+   */
+  lastSlotFor(hello: Hello, stream: Stream): number {
+    const needsOpenTree = this.refusalIfProtected(hello, stream) !== null;
+    return needsOpenTree ? this.options.appliedSlot() : Number.POSITIVE_INFINITY;
+  }
+
+  private refusalIfProtected(hello: Hello, stream: Stream): JoinRefusal | null {
+    const { trustsAllPeers, lists } = this.options;
     if (trustsAllPeers || hasKey(stream) || isLoopbackHost(stream.remoteAddress)) return null;
     if (hello.purpose === Purpose.observing) return 'observer';
     // A member's questions have no server line either.
     if (lists(hello.serverId)) return null;
-    if (isDynamicObserver(hello)) return 'observer';
-    return isProtected() ? 'unlisted' : null;
+    return isDynamicObserver(hello) ? 'observer' : 'unlisted';
   }
 
   /** Only dynamic observers read the log by gossip, so it does not matter what id a peer claims. */

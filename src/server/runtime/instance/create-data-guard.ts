@@ -17,6 +17,7 @@ export function createDataGuard(
     clusterKeys: () => io.keyFile?.keys ?? [],
     isProtected: () =>
       requiresLogin || state.policy !== null || (!config.skipACL && state.acls.hasPrivate),
+    appliedSlot: () => state.slot,
     nowMs: () => io.clock.monotonicMs(),
   });
 }

@@ -12,7 +12,7 @@ export function fetchSource(
   options: PeeringOptions & { readonly role: { readonly config: EnsembleConfig } },
   member: Pick<FetchSource, 'anchorUpTo' | 'notes' | 'isForeignTo'>,
 ): FetchSource {
-  const { storage, snapshotter, io } = options;
+  const { storage, snapshotter, io, guard } = options;
   return {
     clock: io.clock,
     idleMs: options.role.config.timeouts.fetchIdleMs,
@@ -21,6 +21,7 @@ export function fetchSource(
     get decidedSlot() {
       return replica.paxos.status.storedSlot;
     },
+    lastSlotFor: (hello, stream) => guard.lastSlotFor(hello, stream),
     readLog: (fromSlot, maxBytes) => storage.readLog(fromSlot, maxBytes),
     logBytes: (fromSlot, toSlot) => logBytesBetween(storage.log, fromSlot, toSlot),
     get bytesAppended() {
