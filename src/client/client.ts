@@ -423,7 +423,8 @@ function stillRunning(paths: readonly string[], timeoutMs: number): string {
     paths.slice(0, TASKS_NAMED_MAX).join(', ') + (others > 0 ? ` and ${others} more` : '');
   return (
     `close: tasks still run after ${timeoutMs} ms, and other clients can now take their place: ` +
-    `${list}; make each task return when its signal fires, or raise closeTimeoutMs`
+    `${list}; make each task return when its signal fires (in a queue, throw), ` +
+    'or raise closeTimeoutMs'
   );
 }
 

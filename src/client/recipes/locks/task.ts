@@ -110,7 +110,7 @@ function reportIfIgnored(owner: TaskOwner): () => void {
   const stopTimer = zk.clock.after(waitedMs, () => {
     const problem =
       `the task of ${path} still runs ${waitedMs} ms after its signal fired; ` +
-      "make it return then, for example by awaiting the grant's `ended`";
+      "make it return then (in a queue, throw), for example by awaiting the grant's `ended`";
     if (owner.onError === undefined) warnOf(zk, 'QUOLL_TASK_RUNNING', problem);
     else tell(owner, new Error(problem));
   });

@@ -95,7 +95,10 @@ export class Job<T> implements Omit<Holding, 'path'> {
     this.multi = held.multi;
   }
 
-  /** Fires when another consumer may take the item, and when the client begins to close. */
+  /**
+   * Fires when another consumer may take the item, and when the client begins to close. A task of
+   * `run` that stops early must throw, because returning completes the job.
+   */
   get signal(): AbortSignal {
     return this.#held.signal;
   }
