@@ -33,8 +33,7 @@ export interface QueueOptions {
   readonly acl?: readonly AclEntry[] | undefined;
   /**
    * Called for an item that cannot be decoded. This consumer then skips it, and it stays in the
-   * queue for one that can. By default `take` throws, once per item. It is also the default of the
-   * same option of `run`.
+   * queue for one that can. By default `take` throws, once per item, and `run` reports it.
    */
   readonly onError?: OnNodeError | undefined;
 }
@@ -91,12 +90,12 @@ export abstract class WorkQueue<T> {
     const { zk, path, failedPath } = this;
     checkValue('Queue.run', 'task', task, Option.function);
     const keys = ['concurrency', 'attempts', 'onError', 'signal'] as const;
-    const settings = { onError: this.onError, ...recipeOptions('Queue.run', options, keys) };
+    const settings = recipeOptions('Queue.run', options, keys);
     const source: Source<T> = {
       zk,
       path,
       failedPath,
-      take: (signal, onUndecodable) => this.deliver({ signal }, onUndecodable),
+      take: (signal, onUndecodable) => this.deliver({ signal }, this.onError ?? onUndecodable),
       sendBehind: ({ claimed: { claim } }) => claim.sendBehind(this.keyOfRetry(claim.item.key)),
       moveToFailed: (delivery) => this.moveToFailed(delivery),
     };

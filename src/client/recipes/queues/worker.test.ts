@@ -156,6 +156,18 @@ describe('run', () => {
     expect(errors).toEqual([expect.any(SyntaxError)]);
   });
 
+  it("tells the queue's onError only of items that cannot be decoded", async () => {
+    const warnings = captureWarnings();
+    await new Queue(zk, '/jobs', { encode: String, decode: String }).put('{');
+    await putAll('a');
+    const discard = (_: Error, path: string): void => void zk.delete(path);
+    const queue = new Queue(worker, '/jobs', json<string>(), { onError: discard });
+    const attempts: number[] = [];
+    void queue.run(({ attempt }) => attempts.push(attempt) > 1 || fail());
+    await soon(() => queue.size()).toBe(0);
+    expect([attempts, warnings]).toEqual([[1, 2], [expect.stringContaining('database is down')]]);
+  });
+
   it('keeps a job that is too large to move', async () => {
     const small = await scene.client({ maxRequestBytes: 2_000 });
     await queueOf(small).put('x'.repeat(1_800));

@@ -22,7 +22,7 @@ export interface QueueRunOptions {
   readonly attempts?: number | undefined;
   /**
    * Called with an item's path for each failure, and when the item has moved to `failed`. Default:
-   * the queue's `onError`, or a warning.
+   * a warning. The queue's `onError` is not called, because it may delete the item that it is given.
    */
   readonly onError?: OnNodeError | undefined;
   /** Ends `run` once the jobs in hand have ended. It does not fire their signals. */
