@@ -92,6 +92,18 @@ describe.each(Object.entries(KINDS))('the consumers of a %s', (_, open) => {
     expect(seen.toSorted()).toEqual(upTo(5));
   });
 
+  it('leave the items in order to one that replaces a crashed one', async () => {
+    const crashed = await scene.cuttable({ sessionTimeoutMs: 40_000 });
+    work([crashed.zk]);
+    await untilChildren(zk, '/jobs/locks', 1);
+    crashed.proxy.refuse();
+    const seen = work([zk]);
+    await pass(500);
+    await Promise.all(upTo(5).map(put));
+    await soon(() => seen.length).toBe(5);
+    expect(seen).toEqual(upTo(5));
+  });
+
   it('leave the last one the items in order', async () => {
     const others = await scene.crowd(4);
     work(others);

@@ -214,8 +214,10 @@ export class Consumer {
       search.deferred = null;
       return waitMs;
     }
-    if (ahead >= items.length) {
-      const delayMs = this.defer(search, first.id, choice.turnDelayMs(ahead - items.length));
+    // Until another consumer has a job, all those ahead may be dead, and then the order is exact.
+    const shared = directory.names.hasHolderBesides(place.number) ? items.length : 1;
+    if (ahead >= shared) {
+      const delayMs = this.defer(search, first.id, choice.turnDelayMs(ahead - shared));
       return delayMs > 0 ? Math.min(delayMs, waitMs) : { item: first, isFirst: true };
     }
     const random = window === 1 ? 0 : Number.parseInt(zk.newId().slice(0, 8), 16);

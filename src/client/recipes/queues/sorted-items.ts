@@ -41,6 +41,10 @@ export class SortedItems {
     return this.holders.get(consumer) ?? 0;
   }
 
+  hasHolderBesides(consumer: string): boolean {
+    return this.holders.size > (this.holders.has(consumer) ? 1 : 0);
+  }
+
   *freeItems(): Generator<FreeItem, void, undefined> {
     for (let i = this.free.length - 1; i >= 0; i--) {
       const rank = this.free[i] as string;
