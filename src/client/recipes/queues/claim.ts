@@ -30,7 +30,7 @@ import {
   tagOf,
   tallyName,
 } from './item-names.ts';
-import type { FreeItem } from './sorted-items.ts';
+import { type FreeItem, SortedItems } from './sorted-items.ts';
 
 /** A queue's `items`. */
 export interface Items {
@@ -227,9 +227,31 @@ export class Claim {
 }
 
 /** Deletes records that a listing has shown to be litter. A later listing finds any that remain. */
-export function sweep({ zk, path }: Items, { id, hasMark, tally }: FreeItem): void {
+export function sweep(items: Items, litter: FreeItem): void {
+  removalOfRecords(items, litter)
+    .commit()
+    .catch(() => {});
+}
+
+/**
+ * Makes room in a quota by deleting the records of one item without a claim, which then counts as
+ * new. Otherwise records could fill the quota for good, because only a claim leads to their
+ * removal. False if there are none.
+ */
+export async function forgetAttempts(items: Items, signal: AbortSignal): Promise<boolean> {
+  const limits = { signal, ...UNLIMITED };
+  // Only a listing proves that a tally's claim is over without creating a znode.
+  const listing = await unless(items.zk.getChildrenUnlimited(items.path, limits), NoNodeError);
+  const names = new SortedItems(listing?.children ?? []);
+  const item = names.litter()[0] ?? [...names.freeItems()].findLast(({ tally }) => tally !== null);
+  if (item === undefined) return false;
+  await unless(removalOfRecords(items, item).commit(limits), NoNodeError);
+  return true;
+}
+
+function removalOfRecords({ zk, path }: Items, { id, hasMark, tally }: FreeItem): Transaction {
   const removal = zk.multi();
   if (tally !== null) removal.delete(childPath(path, tallyName(id, tally)));
   if (hasMark) removal.delete(childPath(path, markName(id)));
-  removal.commit().catch(() => {});
+  return removal;
 }

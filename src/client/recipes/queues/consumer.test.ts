@@ -9,6 +9,7 @@ import {
 import type { Client } from '../../client.ts';
 import { json } from '../../data.ts';
 import { DelayQueue } from './delay-queue.ts';
+import type { Job } from './job.ts';
 import { PriorityQueue } from './priority-queue.ts';
 import { Queue } from './queue.ts';
 import type { WorkQueue } from './work-queue.ts';
@@ -16,7 +17,7 @@ import type { WorkQueue } from './work-queue.ts';
 let scene: SimulatedRecipeTestbed;
 let zk: Client;
 const it = inSimulatedTime(async () => {
-  scene = await SimulatedRecipeTestbed.standalone(['maxClientCnxns=0']);
+  scene = await SimulatedRecipeTestbed.standalone(['maxClientCnxns=0', 'enforceQuota=true']);
   zk = await scene.client({ sessionTimeoutMs: 40_000 });
 });
 
@@ -103,6 +104,34 @@ describe.each(Object.entries(KINDS))('the consumers of a %s', (_, open) => {
     await soon(() => seen.length).toBe(5);
     expect(seen).toEqual(upTo(5));
   });
+
+  it.each(['/jobs', '/jobs/items'])(
+    'drain it when their records of attempts have used up a quota on %s',
+    async (path) => {
+      for (const item of upTo(6)) await put(item);
+      await pass(100);
+      await zk.setQuota(path, { hardCount: 12 });
+      const [queue] = open(zk);
+      const failed = new Set<number>();
+      const done: number[] = [];
+      const task = ({ data }: Job<number>): void => {
+        if (failed.size < failed.add(data).size) throw new Error('the database is down');
+        done.push(data);
+      };
+      // A new client for each job needs room for its place too.
+      for (let i = 0; i < 12; i++) {
+        const client = await scene.client();
+        const stop = new AbortController();
+        const once = (job: Job<number>): void => {
+          stop.abort();
+          task(job);
+        };
+        await open(client)[0].run(once, { signal: stop.signal, onError: () => stop.abort() });
+        await client.close();
+      }
+      expect([done.toSorted(), await queue.size()]).toEqual([upTo(6), 0]);
+    },
+  );
 
   it('leave the last one the items in order', async () => {
     const others = await scene.crowd(4);

@@ -7,12 +7,13 @@
 import { childPath } from '../../../common/base/path.ts';
 import { unlessAborted } from '../../../common/io/abort.ts';
 import type { Client } from '../../client.ts';
+import { QuotaExceededError } from '../../errors.ts';
 import { Listeners } from '../../listeners.ts';
 import type { AclOptions } from '../common/options.ts';
 import { nextNotification } from '../common/waiting.ts';
 import { isUnique, ranksOf } from '../locks/arrival-order.ts';
 import { Choice } from './choice.ts';
-import { Claim, type Items, sweep } from './claim.ts';
+import { Claim, forgetAttempts, type Items, sweep } from './claim.ts';
 import { ConsumerPlaces, type Place } from './consumer-place.ts';
 import { FollowedDirectory } from './followed-directory.ts';
 import { ITEM, itemName } from './item-names.ts';
@@ -114,7 +115,7 @@ export class Consumer {
   async claim(wanted: Wanted, signal: AbortSignal): Promise<Claim> {
     for (let mayYield = true; ; ) {
       const chosen = await this.turns.run(signal, () => this.choose(wanted, signal));
-      if (!(await this.make(chosen, signal))) continue;
+      if ((await this.orMakeRoom(this.make(chosen, signal), signal)) !== true) continue;
       // The reply follows the event of every earlier `put`, which the choice may have preceded.
       const [first] = this.directory.isStale ? [] : this.due(wanted, 1).items;
       const isOvertaken = first !== undefined && precedes(first, chosen.claim.item);
@@ -147,6 +148,18 @@ export class Consumer {
     return outcome === 'claimed';
   }
 
+  /** Null if a quota has refused the write, and has more room now. */
+  private async orMakeRoom<T>(write: Promise<T>, signal: AbortSignal): Promise<T | null> {
+    try {
+      return await write;
+    } catch (error) {
+      if (error instanceof QuotaExceededError && (await forgetAttempts(this.items, signal))) {
+        return null;
+      }
+      throw error;
+    }
+  }
+
   private async choose(wanted: Wanted, signal: AbortSignal): Promise<Chosen> {
     const search: Search = { wanted, hasWaited: false, deferred: null };
     for (;;) {
@@ -171,7 +184,8 @@ export class Consumer {
     if (zk.state !== 'connected') await zk.connected({ signal });
     if (this.place?.stat.ephemeralOwner === zk.sessionId) return this.place;
     const startedAtMs = zk.clock.monotonicMs();
-    const place = await this.places.join(signal);
+    const place = await this.orMakeRoom(this.places.join(signal), signal);
+    if (place === null) return this.join(signal);
     // Joining takes about four round trips.
     this.choice.noteRoundTrip((zk.clock.monotonicMs() - startedAtMs) / 4);
     const wasCurrent = directory.isFollowed && !directory.isStale;
