@@ -93,6 +93,12 @@ describe('options', () => {
     await expect(client({ ca: 'PEM' })).rejects.toThrow(/unknown option "ca".*, tls$/);
   });
 
+  it('of another call are not set if they are null or undefined', async () => {
+    await zk.create('/unset');
+    await zk.deleteRecursive('/unset', { version: null, watch: undefined } as never);
+    expect(await zk.exists('/unset')).toBeNull();
+  });
+
   it('set a default ACL for every kind of create', async () => {
     const acl = [{ scheme: 'ip', id: '127.0.0.1', perms: Perm.all }];
     const other = await client({ acl });

@@ -179,7 +179,7 @@ export function checkOptions<T extends object>(
     if (value === undefined) continue;
     const rule = Object.hasOwn(rules, key) ? rules[key] : undefined;
     if (rule === Option.any) continue;
-    const read = rule === undefined ? INVALID : value === null ? undefined : rule.read(value);
+    const read = value === null ? undefined : rule === undefined ? INVALID : rule.read(value);
     if (read === INVALID) {
       const carried = carriedOptions(options, key);
       if (carried !== null) return checkOptions(subject, carried as T, rules);
