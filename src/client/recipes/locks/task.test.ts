@@ -324,6 +324,24 @@ describe.each(Object.entries(IN_BACKGROUND))('a %s', (_, start) => {
     expect(reports).toEqual([expect.stringMatching(/^QUOLL_TASK_FAILED \/work.*: canceled$/)]);
   });
 
+  it('reports a new kind of error after the signal, but not one that repeats', async () => {
+    const messages = ['canceled request 17', 'canceled request 4f2a', 'the last write failed'];
+    const task = vi.fn<Task>(async ({ ended, path }) => {
+      const message = messages.shift();
+      if (message !== undefined) await other.delete(path);
+      await ended;
+      if (message !== undefined) throw new Error(message);
+    });
+    await start(zk, task);
+    await soon(() => task.mock.calls).toHaveLength(2);
+    await soon(() => task.mock.calls).toHaveLength(3);
+    await soon(() => task.mock.calls).toHaveLength(4);
+    expect(reports).toEqual([
+      expect.stringContaining('canceled request 17'),
+      expect.stringContaining('the last write failed'),
+    ]);
+  });
+
   it('gives onError an Error, and pauses before the next attempt', async () => {
     const onError = vi.fn();
     await start(zk, () => Promise.reject('text'), { onError });

@@ -15,6 +15,8 @@ import { LockLostError } from './session-guard.ts';
 
 /** Bounds the search through an error's causes, which may form a circle. */
 const CAUSES_MAX = 8;
+const KIND_LENGTH_MAX = 200;
+const WORD_WITH_DIGIT = /\S*\d\S*/g;
 
 /** The recipe that runs a task. */
 export interface TaskOwner {
@@ -57,16 +59,11 @@ export async function runInBackground<H extends Holding>(
     if (isAbortOf(holding.signal, error)) return true;
     if (owner.zk.isClosing && error instanceof ClosedError) return true;
     if (owner.onError !== undefined) tell(owner, error);
-    else if (holding.signal.aborted) {
-      // Each library has its own error for a cancellation, so none can be taken for a bug.
-      warnOfTask(
-        owner,
-        'QUOLL_TASK_FAILED',
-        `failed after its signal fired: ${errorOf(error)}`,
-        error,
-      );
-    } else if (isInterruption(error)) {
-      warnOfTask(owner, 'QUOLL_RETRYING', `was interrupted by ${error}; rejoining`, error);
+    // Each library has its own error for a cancellation, so none can be taken for a bug.
+    else if (holding.signal.aborted) warnOfLateError(owner, errorOf(error));
+    else if (isInterruption(error)) {
+      const problem = `${owner.path}: the task was interrupted by ${error}; rejoining`;
+      warnOf(owner.zk, 'QUOLL_RETRYING', problem, `task ${owner.path} ${errorOf(error).name}`);
     } else {
       queueMicrotask(() => {
         throw error;
@@ -76,8 +73,14 @@ export async function runInBackground<H extends Holding>(
   }
 }
 
-function warnOfTask({ zk, path }: TaskOwner, code: string, what: string, error: unknown): void {
-  warnOf(zk, code, `${path}: the task ${what}`, `${code} ${path} ${errorOf(error).name}`);
+/**
+ * Only the message may tell a failed last write from a routine cancellation. Ids in it, and the
+ * task's path, make no new kind of error, because a rebalance can cancel a thousand tasks.
+ */
+function warnOfLateError({ zk, path }: TaskOwner, error: Error): void {
+  const kind = String(error).slice(0, KIND_LENGTH_MAX).replace(WORD_WITH_DIGIT, '');
+  const problem = `${path}: the task failed after its signal fired: ${error}`;
+  warnOf(zk, 'QUOLL_TASK_FAILED', problem, `late ${kind}`);
 }
 
 /** Calls `onError`. An error that it throws is uncaught, and leaves the recipe intact. */
