@@ -101,6 +101,7 @@ function checkTypes(report, examples) {
     if (language === 'ts') write(`types/${i}.ts`, code);
   }
   write('types/unset-options.ts', unsetOptions);
+  write('types/forgotten-return.ts', forgottenReturn);
   const compilerOptions = {
     ...{ target: 'es2023', lib: ['es2023', 'esnext.disposable'], types: ['node'], strict: true },
     ...{ module: 'nodenext', noEmit: true, skipLibCheck: false, exactOptionalPropertyTypes: true },
@@ -116,6 +117,18 @@ export async function use(zk: Client, signal?: AbortSignal, timeoutMs?: number, 
   await new Mutex(zk, '/a', { data }).run(() => {}, { signal, timeoutMs });
   const node = await zk.getData('/a', { signal, timeoutMs, watch: undefined, as: 'string' });
   return node.data satisfies string;
+}
+`;
+
+const forgottenReturn = `
+import type { SharedMap } from 'quoll';
+export async function use(map: SharedMap<{ mode: 'on' | 'off' }>) {
+  // @ts-expect-error
+  await map.update('k', (now) => { if (now) now.mode = 'on'; });
+  // @ts-expect-error
+  await map.update('k', async (now) => { if (now) now.mode = 'on'; });
+  await map.update('k', async (now) => (now ? undefined : { mode: 'on' }));
+  await map.update('k', () => undefined);
 }
 `;
 

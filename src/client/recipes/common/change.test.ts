@@ -65,6 +65,30 @@ describe.each(Object.entries(UPDATES))('%s.update', (_, update) => {
   });
 });
 
+describe.each(['AtomicValue', 'SharedValue', 'LiveConfig'])('%s.update', (name) => {
+  it.each([
+    ['bytes', (bytes: Uint8Array) => void bytes.fill(49)],
+    ['string', (value: string) => void value.replace('1', '2')],
+    ['json', () => {}],
+    [{ encode: String, decode: text }, () => {}],
+  ])('refuses a missing result that %o cannot store, even without an edit', async (as, change) => {
+    await zk.put('/values/k', '1');
+    const updated = UPDATES[name](as as never, change as never);
+    await expect(updated).rejects.toThrow(/returned nothing.*return the new value/);
+    expect(await stored()).toBe('1');
+  });
+
+  it('stores undefined with a codec that reads it back', async () => {
+    await zk.put('/values/k', '1');
+    const optional = {
+      encode: (value = '') => value,
+      decode: (bytes: Uint8Array) => text(bytes) || undefined,
+    };
+    await UPDATES[name](optional as never, (() => undefined) as never);
+    expect(await stored()).toBe('');
+  });
+});
+
 it('refuses an edit of the initial value that is not returned', async () => {
   const value = new q.AtomicValue(zk, '/new', q.json<string[]>(), []);
   await expect(value.update((names) => void names.push('bo') as never)).rejects.toThrow('return');

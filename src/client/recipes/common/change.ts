@@ -1,14 +1,16 @@
 /** The call of a user's function in every `update`. */
 
 import { attempt } from '../../../common/base/attempt.ts';
-import { type Data, type Edit, isSameData } from './codecs.ts';
+import { bytesOf, type Data, type Edit, isSameData, type RecipeCodec } from './codecs.ts';
 
 /**
  * Calls `change` with a new copy of the value from `open`, and returns the result and its encoder.
- * A function that edits its argument and returns nothing has forgotten its `return`. Taking that
- * result would delete the value or store an empty one, so this throws a TypeError.
+ * Undefined is a result only if it deletes a key or the codec reads it back, and the function has
+ * left its argument alone. Otherwise the function has forgotten its `return`. Taking that result
+ * would delete the value or store an empty one, so this throws a TypeError.
  */
 export async function applyChange<T, R>(
+  codec: RecipeCodec<T>,
   open: () => Edit<T>,
   change: (value: T) => R | PromiseLike<R>,
   { canDelete = false }: { readonly canDelete?: boolean } = {},
@@ -21,7 +23,16 @@ export async function applyChange<T, R>(
       `update: the function changed its argument and returned nothing, so nothing was written; return the new value${deletion}`,
     );
   }
+  if (value === undefined && !canDelete && !storesUndefined(codec)) {
+    throw new TypeError(
+      'update: the function returned nothing, so nothing was written; return the new value',
+    );
+  }
   return { value, encode: edit.encode };
+}
+
+function storesUndefined<T>({ encode, decode }: RecipeCodec<T>): boolean {
+  return attempt(() => decode(bytesOf(encode(undefined as T)))) === undefined;
 }
 
 /**

@@ -227,7 +227,9 @@ export class LiveConfig<Input, Output = Input> {
         present === null
           ? { value: undefined, encode: this.codec.encode }
           : this.edit(present.data);
-      const changed = await applyChange(open, (document) => change(document as Input | undefined));
+      const changed = await applyChange(this.codec, open, (document) =>
+        change(document as Input | undefined),
+      );
       return this.encode(changed.value, changed);
     };
     return this.write(make, options);

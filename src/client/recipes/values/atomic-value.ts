@@ -123,7 +123,8 @@ export class AtomicValue<T> {
       onRead(version);
       const open = (): Edit<T> =>
         stored === null ? { value: this.initial, encode: codec.encode } : codec.edit(stored);
-      const { value, encode } = await awaitStep(zk, path, applyChange(open, change), { signal });
+      const changed = applyChange(codec, open, change);
+      const { value, encode } = await awaitStep(zk, path, changed, { signal });
       const data = encode(value);
       isOutcomeUnknown = true;
       const after = await this.swap(data, version, { signal });

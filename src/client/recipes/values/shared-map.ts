@@ -129,11 +129,12 @@ export class SharedMap<V> extends FollowedMap<Frozen<V>> {
   /**
    * Replaces a value with the result of `change`, and retries if another client wrote first.
    * `change` may modify its argument, and must then return it. Undefined means no value, in both
-   * directions. Returns the new value.
+   * directions. Returns the new value. `R` makes the compiler refuse a function without a `return`,
+   * which it accepts where the return type itself includes undefined.
    */
-  async update(
+  async update<R extends Replacement<V> | PromiseLike<Replacement<V>>>(
     key: string,
-    change: (current: V | undefined) => Replacement<V> | PromiseLike<Replacement<V>>,
+    change: (current: V | undefined) => R,
     options?: CallOptions,
   ): Promise<V | undefined> {
     const path = this.pathOf(key);
@@ -146,7 +147,9 @@ export class SharedMap<V> extends FollowedMap<Frozen<V>> {
         current.data === null
           ? { value: undefined, encode: codec.encode }
           : codec.edit(current.data);
-      const changed = applyChange(open, change, { canDelete: true });
+      const changed = applyChange<V | undefined, Replacement<V>>(codec, open, change, {
+        canDelete: true,
+      });
       const { value, encode } = await awaitStep(this.zk, path, changed, limits);
       const data = value === undefined ? null : encode(value);
       return (await this.replace(path, current, data, limits)) ? { value } : null;
