@@ -44,10 +44,10 @@ function isEdited<T>(edit: Edit<T>, open: () => Edit<T>): boolean {
   const stored = open();
   const before = encodingOf(stored);
   const edited = encodingOf(edit);
+  if (before && edited && isSameData(before.data, edited.data)) return false;
   const after = encodingOf(stored);
-  if (!before || !after || !isSameData(before.data, after.data))
-    return !hasSameFields(edit.value, stored.value, new Set());
-  return !edited || !isSameData(before.data, edited.data);
+  if (before && after && isSameData(before.data, after.data)) return true;
+  return !hasSameFields(edit.value, stored.value, new Set());
 }
 
 function encodingOf<T>({ value, encode }: Edit<T>): { readonly data: Data } | null {
