@@ -65,9 +65,9 @@ describe.each([true, false])('with keeperExtensions=%s', async (hasCheckStat) =>
       const root = `/since-${kind}`;
       await create(`${root}/used`, `${root}/unused`);
       await use(`${root}/unused`);
-      const { pzxid } = (await zk.getData(`${root}/unused`)).stat;
+      const { mzxid } = await zk.setData(root, '');
       const marker =
-        kind === 'zxid' ? `0x${pzxid.toString(16)}` : await zk.create(`${root}/marker`);
+        kind === 'zxid' ? `0x${mzxid.toString(16)}` : await zk.create(`${root}/marker`);
       await use(`${root}/used`);
       // Only the creation of a marker counts.
       if (kind === 'znode') await zk.setData(marker, 'a note');
@@ -77,6 +77,20 @@ describe.each([true, false])('with keeperExtensions=%s', async (hasCheckStat) =>
       const kept = kind === 'zxid' ? ['used'] : ['marker', 'used'];
       expect((await zk.getChildren(root)).sort()).toEqual(kept);
     });
+
+    it.each(['locks-marker', 'locks/marker', 'marker'])(
+      'keeps those that were moved together with the marker %s',
+      async (name) => {
+        const from = `/moving-${name.replace('/', '_')}`;
+        const to = `${from}-moved`;
+        await create(`${from}/locks/a`, `${from}/locks/z`, `${from}/${name}`);
+        await use(`${from}/locks/a`);
+        await use(`${from}/locks/z`);
+        const moved = await runWithStdio(['mv', from, to, '--server', server.connectString]);
+        expect(moved.code, moved.err).toBe(0);
+        expect(await paths(`${to}/locks ${DELETE} -n --unused-since ${to}/${name}`)).toEqual([]);
+      },
+    );
 
     it('keeps one that an earlier run has emptied since the marker', async () => {
       await create('/emptied/parent/leaf', '/emptied-marker');

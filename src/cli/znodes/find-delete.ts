@@ -117,7 +117,8 @@ async function scan(
     if (!isMatch || depth === 0 || stat === null || stat.ephemeralOwner !== 0n) continue;
     if (path === args.unusedSince) continue;
     const { czxid, mzxid, pzxid } = stat;
-    if (stat.cversion !== 0 && (markerZxid === null || pzxid > markerZxid)) {
+    // A move or an undo creates the marker and the parents beside it in one transaction.
+    if (stat.cversion !== 0 && (markerZxid === null || pzxid >= markerZxid)) {
       parents++;
       continue;
     }
