@@ -26,10 +26,10 @@ export interface Access {
   read(): Promise<NewAclItem[]>;
 }
 
-/** Null if the user may not read it. */
+/** Null if the user may not read it. It includes a change that another server has acknowledged. */
 async function currentAclOf(parent: string): Promise<AclItem[] | null> {
   try {
-    return (await get<ApiNodeAcl>('acl', { path: parent })).acl;
+    return (await get<ApiNodeAcl>('acl', { path: parent, sync: true })).acl;
   } catch (error) {
     if (hasCode(error as Error, 'noAuth')) return null;
     throw hasCode(error as Error, 'noNode') ? new Error(NO_PARENT) : error;
