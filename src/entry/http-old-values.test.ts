@@ -124,3 +124,22 @@ it('says why it refuses, and still resumes a stream from an event id', async () 
     json: { code: 'noAuth', error: expect.stringContaining('super user') },
   });
 });
+
+it.each(['from', 'last-event-id'])('refuses an invented checksum in %s', async (place) => {
+  const { http, zk } = await start('0.0.0.0');
+  const { czxid } = (await zk.createWithStat('/a', OLD)).stat;
+  await zk.delete('/a');
+  const ready = await textOf(http, zk, 'GET /api/v1/watch', 'path=/&scope=subtree');
+  const [, present] = /^id: \w+(-\w{8})$/m.exec(ready) ?? [];
+  expect(present).toBeDefined();
+  for (let zxid = 0; zxid < czxid; zxid++) {
+    for (const check of ['', '-00000000', '-00000001', '-ffffffff', present]) {
+      const position = `0x${zxid.toString(16)}${check}`;
+      const query = place === 'from' ? `&from=${position}` : '';
+      const caller = place === 'from' ? http : http.with({ headers: { [place]: position } });
+      const response = await caller.open('GET', `watch?path=/a&data=true${query}`);
+      response.destroy();
+      expect(response.statusCode, position).toBe(410);
+    }
+  }
+});
