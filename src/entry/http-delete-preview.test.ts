@@ -1,7 +1,8 @@
 // A subtree's deletion destroys nothing that is newer than its dry run, however it is carried out.
+import { inspect } from 'node:util';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { startHttp, superClient } from '../../test/kit/http.test-helper.ts';
-import { Op } from '../common/protocol/constants.ts';
+import { Op, Perm } from '../common/protocol/constants.ts';
 import { JOB_ZNODES_MAX } from '../server/admin/http/api/subtree-job.ts';
 import { InProcessSession } from '../server/admin/http/session.ts';
 
@@ -18,6 +19,22 @@ const CHANGES = {
   },
 };
 const WITHOUT_EXTENSIONS = 'quoll.keeperExtensions=false';
+const REFUSED = { status: 409, json: { code: 'conflict' } };
+
+async function start(children: number, lines: string[]) {
+  const { run, http } = await startHttp('forceSync=no', ...lines);
+  const zk = await superClient(run);
+  await zk.createRecursive('/app/a');
+  const batch = children > 1_000 ? 1_000 : 10;
+  for (let from = 0; from < children; from += batch) {
+    const multi = zk.multi();
+    for (let i = from; i < from + batch; i++) multi.create(`/app/a/${i}`);
+    await multi.commit();
+  }
+  const post = (body) => http.send('POST', 'subtree/delete?path=/app', body);
+  const preview = async () => ({ plan: (await post({ dryRun: true })).json.plan });
+  return { zk, post, preview };
+}
 
 describe.each([
   ['one multi', 10, []],
@@ -26,24 +43,8 @@ describe.each([
   ['a recursive delete of a large subtree', JOB_ZNODES_MAX, []],
   ['parts', JOB_ZNODES_MAX, [WITHOUT_EXTENSIONS]],
 ])('with %s', (method, children, lines) => {
-  async function start() {
-    const { run, http } = await startHttp('forceSync=no', ...lines);
-    const zk = await superClient(run);
-    await zk.createRecursive('/app/a');
-    const batch = children > 1_000 ? 1_000 : 10;
-    for (let from = 0; from < children; from += batch) {
-      const multi = zk.multi();
-      for (let i = from; i < from + batch; i++) multi.create(`/app/a/${i}`);
-      await multi.commit();
-    }
-    const post = (body) => http.send('POST', 'subtree/delete?path=/app', body);
-    const preview = async () => ({ plan: (await post({ dryRun: true })).json.plan });
-    return { zk, post, preview };
-  }
-  const REFUSED = { status: 409, json: { code: 'conflict' } };
-
   it('refuses what is newer than the dry run, and accepts what has gone', async () => {
-    const { zk, post, preview } = await start();
+    const { zk, post, preview } = await start(children, lines);
     for (const [name, change] of Object.entries(CHANGES)) {
       const confirmed = await preview();
       await change(zk);
@@ -58,7 +59,7 @@ describe.each([
   });
 
   it('keeps a value that is written after the request has read the subtree', async () => {
-    const { zk, post, preview } = await start();
+    const { zk, post, preview } = await start(children, lines);
     const confirmed = await preview();
     const { call, sync } = InProcessSession.prototype;
     let written: Promise<string> | undefined;
@@ -77,4 +78,42 @@ describe.each([
     expect(await post(confirmed)).toMatchObject(REFUSED);
     expect(String(Buffer.from((await zk.getData(await written)).data))).toBe('new');
   });
+});
+
+describe.each([
+  ['one multi', 10, []],
+  ['single deletes', 200, ['jute.maxbuffer=4096']],
+  ['parts', JOB_ZNODES_MAX, []],
+])('with %s, just before the multi that deletes a lock', (_, children, lines) => {
+  it.each(['held', 'next'])('its holder leaves, and another creates "%s"', async (name) => {
+    const { zk, post, preview } = await start(children, lines);
+    // A leaf without the DELETE permission rules out one recursive delete of everything.
+    const acl = [{ scheme: 'world', id: 'anyone', perms: Perm.read }];
+    await zk.create('/app/read-only', '', { acl });
+    await zk.createRecursive('/app/lock/held');
+    const confirmed = await preview();
+    const { call } = InProcessSession.prototype;
+    let handedOver: Promise<unknown> | undefined;
+    onTestFinished(() => void vi.restoreAllMocks());
+    vi.spyOn(InProcessSession.prototype, 'call').mockImplementation(async function (...args) {
+      const everything = { depth: null, maxArrayLength: null };
+      if (args[0] === Op.multi && inspect(args[1], everything).includes('/app/lock/held')) {
+        handedOver ??= zk.multi().delete('/app/lock/held').create(`/app/lock/${name}`).commit();
+        await handedOver;
+      }
+      return call.apply(this, args);
+    });
+    expect(await post(confirmed)).toMatchObject(REFUSED);
+    expect(await zk.getChildren('/app/lock')).toEqual([name]);
+  });
+});
+
+it.each([
+  ['one multi', 10, []],
+  ['single deletes', 200, ['jute.maxbuffer=4096']],
+])('with %s, deletes a leaf that the caller may only administer', async (_, children, lines) => {
+  const { zk, post, preview } = await start(children, lines);
+  await zk.setACL('/app/a/0', [{ scheme: 'world', id: 'anyone', perms: Perm.admin }]);
+  expect(await post(await preview())).toMatchObject({ status: 200 });
+  expect(await zk.exists('/app')).toBeNull();
 });

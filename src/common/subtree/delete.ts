@@ -12,6 +12,9 @@ import { checkDeletable } from './policy.ts';
 import { type Listed, type ListOptions, listSubtree } from './read.ts';
 import { type PlannedChange, requestBytes, type TreeClient } from './tree.ts';
 
+/** The server does not compare a field that has this value. */
+const ANY_ZXID = -1;
+
 export interface DeleteOptions extends ListOptions {
   /** Only counts, and checks the permissions. */
   readonly dryRun?: boolean | undefined;
@@ -27,9 +30,11 @@ export interface DeleteOptions extends ListOptions {
 export interface DeletePreview {
   /** The server's zxid when the preview began. */
   readonly zxid: number;
+  /** The server can compare a znode's zxids in the transaction that deletes it. */
+  readonly hasCheckStat: boolean;
   /**
-   * Throws if the subtree has a newer znode by now. It runs just before an atomic deletion, because
-   * that compares no zxids, and the listing may be seconds old.
+   * Throws if the subtree has a newer znode by now, because the listing may be seconds old. Without
+   * it, the recursive delete is not used, because that compares only the number of znodes.
    */
   readonly recheck?: (() => Promise<void>) | undefined;
 }
@@ -62,7 +67,7 @@ export async function deleteSubtree(
   const atOnce = (): Promise<boolean> =>
     deleteAtOnce(tree, root, listed.length, pathBytes, preview);
   const inOneMulti = (): Promise<boolean> => deleteInOneMulti(tree, root, listed, preview);
-  // The recursive delete is faster, but only a multi compares versions.
+  // The recursive delete is faster, but only a multi compares each znode.
   const [first, second] = preview === undefined ? [atOnce, inOneMulti] : [inOneMulti, atOnce];
   const isDone =
     !options.dryRun &&
@@ -97,6 +102,7 @@ export async function deleteAtOnce(
 ): Promise<boolean> {
   const fits = fitsOneDeletion(znodes, pathBytes);
   if (tree.deleteAtomically === undefined || !fits || znodes === 1) return false;
+  if (preview !== undefined && preview.recheck === undefined) return false;
   await preview?.recheck?.();
   try {
     await tree.deleteAtomically(root, znodes);
@@ -120,13 +126,27 @@ async function deleteInOneMulti(
   preview: DeletePreview | undefined,
 ): Promise<boolean> {
   const changes = await mapPaced(listed, (znode) => deletionOf(znode, preview));
-  if (requestBytes(tree, changes) > tree.requestBytesMax) return false;
+  if (requestBytes(tree, changes) > tree.requestBytesMax) {
+    // Versions take half the room of zxids, and still compare more than a recursive delete does.
+    if (!preview?.hasCheckStat) return false;
+    return deleteInOneMulti(tree, root, listed, { ...preview, hasCheckStat: false });
+  }
   await preview?.recheck?.();
   return wasDeleted(tree.commit(changes.reverse()), root, preview);
 }
 
-function deletionOf({ path, stat }: Listed, preview: DeletePreview | undefined): PlannedChange {
-  return { kind: 'delete', path, version: preview && stat.version };
+function deletionOf(
+  { path, stat, acl }: Listed,
+  preview: DeletePreview | undefined,
+): PlannedChange {
+  // Comparing zxids needs READ, whereas ADMIN is enough to list a leaf.
+  const mayBeUnreadable = acl.some(
+    ({ perms }) => (perms & (Perm.read | Perm.admin)) === Perm.admin,
+  );
+  if (!preview?.hasCheckStat || mayBeUnreadable)
+    return { kind: 'delete', path, version: preview && stat.version };
+  // Deleting the children changes the pzxid, and a new child fails the delete anyway.
+  return { kind: 'prune', path, czxid: stat.czxid, mzxid: stat.mzxid, pzxid: ANY_ZXID };
 }
 
 /** False if a znode was already gone. */
@@ -199,6 +219,7 @@ async function deleteEach(
   const commit = mergedCommit(tree);
   const { preview } = options;
   let deleted = 0;
+  await preview?.recheck?.();
   try {
     for (const level of await deepestFirst(listed)) {
       await runner.each(level, async (znode) => {

@@ -21,6 +21,7 @@ import { checkWritable } from '../../../../common/subtree/paths.ts';
 import { checkDeletable } from '../../../../common/subtree/policy.ts';
 import { kindOf, NodeKind } from '../../../../core/state/node-kind.ts';
 import type { Row } from '../../../../core/state/tree/layout.ts';
+import { hasFeature } from '../../../port/keeper/features.ts';
 import { zxidHex } from '../../four-letter/format.ts';
 import type { Deletion } from '../api-types.ts';
 import type { HttpCall } from '../call.ts';
@@ -92,7 +93,8 @@ function previewOf(call: HttpCall, path: string, zxid: number): DeletePreview {
       }
     }
   };
-  return { zxid, recheck };
+  const hasCheckStat = hasFeature(call.session.connection.context, 'checkStat');
+  return { zxid, hasCheckStat, recheck };
 }
 
 async function deleteRecursively(
@@ -114,7 +116,7 @@ async function deleteRecursively(
   if (await deleteAtOnce(job.tree, path, counted.znodes, pathBytes, preview)) return counted;
   const deleted = { znodes: 0, ephemerals: 0, bytes: 0 };
   // Each part is listed just before its deletion, so it needs no second check.
-  const partPreview = preview && { zxid: preview.zxid };
+  const partPreview = preview && { ...preview, recheck: undefined };
   await deleteInParts(view, job, path, counted.znodes, deleted, partPreview).catch(
     (error: unknown) => {
       throw afterDeleting(error, path, deleted.znodes);
