@@ -11,7 +11,7 @@ const config = { extendedTypesEnabled: true };
 const streaming = await startServer({ config });
 // Without change streams, the command uses the recursive watches that it has for ZooKeeper.
 const watching = await startServer({ config: { ...config, 'quoll.historyBytes': 0 } });
-const target = await startServer({ config });
+const target = await startServer({ config: { ...config, enforceQuota: true } });
 const there = await connect(target.connectString);
 
 afterAll(async () => {
@@ -155,6 +155,18 @@ it.each([
   expect(err).toContain('still have ephemeral znodes');
   expect(await exactly(there, to, false)).toEqual(await exactly(zk, '/app', false));
   expect((await there.getQuota(to))?.limits).toEqual({ count: 500 });
+  await zk.close();
+});
+
+it('follows a queue that fills the hard quota of its destination', async () => {
+  const zk = await connect(streaming.connectString);
+  await build(zk, '/full', { '/1': '', '/2': '' });
+  await there.create('/full');
+  await there.setQuota('/full', { hardCount: 3 });
+  const { stop } = await follow(streaming, '/full', '/full');
+  await zk.multi().delete('/full/1').delete('/full/2').create('/full/3').create('/full/4').commit();
+  const { code, err } = await stop();
+  expect([code, await contents(there, '/full')], err).toEqual([0, await contents(zk, '/full')]);
   await zk.close();
 });
 

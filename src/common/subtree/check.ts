@@ -185,7 +185,7 @@ async function aclPaths({ tree, changes, acls }: CopyPlan): Promise<string[]> {
 }
 
 /** Deletions, then data that shrinks, then the rest. The usage then falls, and rises to its end. */
-async function shrinkingFirst(
+export async function shrinkingFirst(
   changes: readonly PlannedChange[],
   current: PlannedAccess['current'],
 ): Promise<PlannedChange[]> {

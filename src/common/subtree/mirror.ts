@@ -4,6 +4,7 @@ import { parentPath } from '../base/path.ts';
 import { Perm } from '../protocol/constants.ts';
 import type { Stat } from '../protocol/records.ts';
 import { versionsAfter, type WriteTarget } from './changes.ts';
+import { shrinkingFirst } from './check.ts';
 import { type Comparison, canBecome, compare, targetOf } from './compare.ts';
 import { isRedacted } from './digest.ts';
 import { ConcurrentWriteError, hasCode, SubtreeError, unless } from './errors.ts';
@@ -236,9 +237,11 @@ export class SubtreeMirror {
       options.onLoss?.(
         `TTLs need extendedTypesEnabled=true on the destination, so these znodes become persistent: ${somePaths([...round.lostTtls.keys()])}`,
       );
+    const { hasQuota } = options;
+    const changes = hasQuota ? await shrinkingFirst(round.changes, current) : round.changes;
     const before = await this.expect(round);
     try {
-      await applyRound({ ...round, tree, hasQuota: options.hasQuota }, options);
+      await applyRound({ ...round, changes, tree, hasQuota }, options);
       this.conflicts = 0;
     } catch (error) {
       this.failed = before;
