@@ -10,7 +10,7 @@ import { hashPasswords } from './digest.ts';
 import { planCopy } from './plan.ts';
 import { readSubtree } from './read.ts';
 import { COMMANDS } from './rules.ts';
-import { applyPlan, copySubtree } from './write.ts';
+import { applyPlan, copySubtree, writeSubtree } from './write.ts';
 
 const servers = [
   await startServer({ config: { extendedTypesEnabled: true } }),
@@ -81,6 +81,18 @@ it.each([
   const to = { tree: plain(tree), path: `/raised-${name}` };
   await copySubtree({ tree, path: `/losses/${name}` }, to, { force });
   expect(await zk.exists(to.path)).toMatchObject({ cversion });
+});
+
+it.each([
+  ['0000150000', /would be issued again/],
+  ['0000006000', /takes 12000 extra writes/],
+])('refuses a dump without counters whose child is named %s', async (name, refusal) => {
+  const paths = ['/q', `/q/${name}`];
+  const znodes = paths.map((path) => ({ path, data: null, acl: null, isEphemeral: false }));
+  const to = { tree: plain(tree), path: `/named-${name}` };
+  await expect(writeSubtree({ root: '/q', znodes }, to)).rejects.toThrow(refusal);
+  expect(await zk.exists(to.path)).toBeNull();
+  await writeSubtree({ root: '/q', znodes }, to, { plain: true, dryRun: true });
 });
 
 it('fails if a counter is denied after the check', async () => {

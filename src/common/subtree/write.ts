@@ -54,10 +54,8 @@ export async function copySubtree(
 export async function writeSubtree(
   source: Subtree,
   to: SubtreeLocation,
-  given: WriteOptions = {},
+  options: WriteOptions = {},
 ): Promise<WriteReport> {
-  // The user has chosen a plain copy when the dump was made.
-  const options = source.znodes[0]?.counter === undefined ? { ...given, plain: true } : given;
   const plan = await checkPlan(await planCopy(source, to, options), options);
   return options.dryRun ? plan.report : applyPlan(plan, options);
 }
