@@ -75,6 +75,7 @@ it.each([
   ['{"format"', 'dumped\n{"format"', 'does not begin with {'],
   ['"base64"', '\n"data"', 'line 4: /app/binary has the unknown key "data"'],
   ['H4sA/w==', 'not base64!', 'line 3: "base64" of /app/binary is not valid base64'],
+  ['"base64"', '"text": "", "base64"', 'line 3: /app/binary has both'],
   ['/app/binary', '/other', 'line 3: /other is outside'],
   ['/app/binary', '/app/../x', 'line 3: znode 2 has no valid "path"'],
   ['/app/binary', '/app/a/b', 'line 3: the parent of /app/a/b'],

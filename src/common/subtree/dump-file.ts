@@ -320,7 +320,7 @@ function exactOf(fields: Fields, path: string): Pick<Znode, 'counter' | 'stat' |
   if (typeof container !== 'boolean')
     throw new BadDumpError(`"container" of ${path} is not true or false`, 'container');
   if (container && ttlMs !== undefined)
-    throw new BadDumpError(`${path} has both "container" and "ttlMs"`);
+    throw new BadDumpError(`${path} has both "container" and "ttlMs"`, 'ttlMs');
   const timed = ttlMs === undefined ? undefined : { ttlMs: integer('ttlMs', 1, TTL_MS_MAX) };
   const stat = {
     version: integer('version', -INT_MAX - 1, INT_MAX),
@@ -339,7 +339,7 @@ function dataOf({ text, base64 }: Fields, path: string): Data {
     if (typeof text === 'string' && !/\p{Cs}/u.test(text)) return Buffer.from(text);
     throw new BadDumpError(`"text" of ${path} is not a valid string`, 'text');
   }
-  if (text !== undefined) throw new BadDumpError(`${path} has both "text" and "base64"`);
+  if (text !== undefined) throw new BadDumpError(`${path} has both "text" and "base64"`, 'text');
   const data = typeof base64 === 'string' ? decodeBase64(base64) : null;
   if (data === null) throw new BadDumpError(`"base64" of ${path} is not valid base64`, 'base64');
   return data;
