@@ -22,7 +22,10 @@ async function buildTrees(zk) {
   const create = (path, data = '', options = {}) =>
     zk.createRecursive(path, data, { acl: ACL, ...options });
   await create('/kafka/brokers/ids/1', '{"host":"k1","port":9092}', { ephemeral: true });
-  await create('/kafka/config/changes/config_change_0000000041', gzipSync('change'));
+  const change = '/kafka/config/changes/config_change_';
+  await create('/kafka/config/changes');
+  for (let i = 0; i < 41; i++) await zk.multi().create(change).delete(change).commit();
+  await create(change, gzipSync('change'), { sequential: true });
   await create('/kafka/brokers/topics', null);
   const topics = Array.from({ length: TOPICS }, async (_, topic) => {
     for (let partition = 0; partition < 3; partition++) {
@@ -69,7 +72,7 @@ async function checkDirection(here, there, file) {
     await run(
       here,
       `cp /kafka ${there}/copy ${TO_AUTH}`,
-      /2007 znodes created\n.*1 ephemeral znode not copied/,
+      /2007 znodes created\n.*1 znode will not be copied, for being ephemeral/s,
     );
     const diff = `diff /kafka ${there}/copy`;
     await run(here, diff, /got no credentials; pass its own with --to-auth/, 2);
@@ -86,9 +89,10 @@ async function checkDirection(here, there, file) {
     await run(here, 'mv /dubbo /dubbo2 --leave-ephemerals', /5 znodes created, 2 deleted/);
     await run(here, 'acl -r /dubbo2 --set world:anyone:r,digest:other:pw:cdrwa', /changed 5 ACLs/);
     await run(here, 'cp /dubbo2 /dubbo3', /hides its password hashes/, 1);
+    // On ZooKeeper, the ACL denies the writes that would raise the counter of the providers.
     await run(
       here,
-      `cp /dubbo2 ${there}/sealed --auth-file ${file}.auth --to-plain`,
+      `cp /dubbo2 ${there}/sealed --auth-file ${file}.auth --to-plain --force`,
       /5 znodes created/,
     );
     await run(here, 'txn -', /line 2: cannot check/, 1, 'create /txn\ncheck /txn 3\n');
