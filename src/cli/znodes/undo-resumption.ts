@@ -5,7 +5,7 @@ import { errorOf } from '../../common/base/error-of.ts';
 import { printable } from '../../common/base/printable.ts';
 import { syncDirectory } from '../../common/io/node/files/replace-file.ts';
 import type { GuardInfo } from '../../common/protocol/exact.ts';
-import { guardsOf, overlapping, UNDO_LABEL } from '../../common/subtree/guard.ts';
+import { guardsOf, overlapping } from '../../common/subtree/guard.ts';
 import type { Earlier } from '../../common/subtree/undo.ts';
 import { zxidText } from '../../server/datadir/zookeeper/format.ts';
 import { isArchiveSource } from '../backup/archive-source.ts';
@@ -51,7 +51,7 @@ export class UndoResumption {
     const tree = await run.sessions.tree();
     await tree.sync();
     const all = overlapping(guardsOf(tree, await tree.announcement()), root);
-    const guards = all.filter(({ label }) => label === UNDO_LABEL);
+    const guards = all.filter(({ label }) => label === 'undo');
     // Loading reports an unusable source, and --release needs none.
     const dataDir = await dataDirOf(args).catch(() => undefined);
     const header = await readUndoHeader(file).catch(() => null);

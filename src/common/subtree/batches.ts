@@ -73,14 +73,15 @@ export async function commonRoot(
 }
 
 /**
- * Guards each new subtree that takes several batches. That needs only the permission to create it,
- * and the rest of a live destination keeps working.
+ * Without `whole`, guards each new subtree that takes several batches. That needs only the
+ * permission to create it, and the rest of a live destination keeps working.
  */
 export async function stagesOf(
   { root, hasExactWrites }: { readonly root: string; readonly hasExactWrites: boolean },
+  whole: string | undefined,
   batches: BatchStage['batches'],
 ): Promise<BatchStage[]> {
-  if (!hasExactWrites) return [{ guarded: [], batches }];
+  if (whole || !hasExactWrites) return [{ guarded: whole ? [whole] : [], batches }];
   const split: { path: string; firstBatch: number }[] = [];
   // Guarding a subtree that is replaced would need the admin permission on it.
   const deleted = new Set<string>();

@@ -9,7 +9,6 @@ import { PhaseRunner } from './phase-runner.ts';
 import { COMMANDS, type CopyCommand } from './rules.ts';
 import { isRecreation, type PlannedChange, type TreeClient } from './tree.ts';
 
-export const UNDO_LABEL: CopyCommand = 'undo';
 /** For a guarded batch whose connection is lost, or whose request times out. */
 export const BATCH_ATTEMPTS_MAX = 5;
 

@@ -55,7 +55,7 @@ export class SubtreeMirror {
   private readonly to: SubtreeLocation;
   private readonly options: SubtreeMirrorOptions & CopyChoices;
   /** What the destination has, unless another client has written to it. */
-  private copies = new Map<string, Copy>();
+  private readonly copies = new Map<string, Copy>();
   private readonly children = new Map<string, Set<string>>();
   /** What the paths of a round had before it, if it has failed and may be partly applied. */
   private failed: Map<string, Copy | undefined> | null = null;
@@ -80,8 +80,7 @@ export class SubtreeMirror {
   async start({ targets, skippedEphemerals }: CopyPlan): Promise<readonly LiveZnode[]> {
     for (const path of skippedEphemerals) this.ephemerals.add(path);
     const znodes = await this.readAll(this.to);
-    this.copies = await byPath(znodes);
-    await eachPaced(znodes, ({ path }) => this.link(path));
+    await eachPaced(znodes, (znode) => this.remember(znode));
     const unexpected = new Set(this.copies.keys());
     await eachPaced(targets, ({ path, stat, lifetime, current }) => {
       const copy = this.copies.get(path);
@@ -321,11 +320,8 @@ export class SubtreeMirror {
   }
 
   private remember(copy: Copy): void {
-    this.copies.set(copy.path, copy);
-    this.link(copy.path);
-  }
-
-  private link(path: string): void {
+    const { path } = copy;
+    this.copies.set(path, copy);
     if (path === this.to.path) return;
     const siblings = this.children.get(parentPath(path)) ?? new Set();
     this.children.set(parentPath(path), siblings.add(path));

@@ -138,14 +138,14 @@ function costText(writes: number): string {
 export function refuseLosses({ counters, lostTtls }: CopyPlan, choices: CopyChoices): void {
   const { force, plain, choiceText = (name) => `--${name}` } = choices;
   if (force || plain) return;
-  const { refusesLostKinds, keepsTimes } = rulesOfCommand(choices);
+  const { acceptsLostKinds, keepsTimes } = rulesOfCommand(choices);
   const low = counters.filter(({ isRaised }) => !isRaised).map(({ path }) => path);
   const writes = extraWritesOf(counters);
   const problems: string[] = [];
   if (low.length > 0) problems.push(`sequence numbers would be issued again in ${somePaths(low)}`);
   if (writes > EXTRA_WRITES_MAX) problems.push(costText(writes));
   const code = problems.length > 0 ? 'lowCounter' : 'lostKind';
-  if (refusesLostKinds && lostTtls.size > 0)
+  if (!acceptsLostKinds && lostTtls.size > 0)
     problems.push(`${somePaths([...lostTtls.keys()])} would never expire`);
   if (problems.length === 0) return;
   const orPlain = keepsTimes ? '' : `, or ${choiceText('plain')} to copy only data and ACLs`;

@@ -3,7 +3,7 @@
  */
 
 import { parentPath } from '../base/path.ts';
-import { BATCH_CHANGES, type BatchStage, batchesOf, fitsOneRequest, stagesOf } from './batches.ts';
+import { BATCH_CHANGES, batchesOf, fitsOneRequest, stagesOf } from './batches.ts';
 import { changesOfSteps, counterBatches } from './counters.ts';
 import { witnessOf } from './guard.ts';
 import { eachPaced } from './pace.ts';
@@ -28,8 +28,10 @@ export async function roundsOf(
   acls: readonly string[],
   hasQuota: boolean,
 ): Promise<Round[]> {
-  const { tree, inherited } = plan;
-  const stages = await plannedStages(plan, hasQuota);
+  const { tree, inherited, changes: all } = plan;
+  const stages = fitsOneRequest(tree, all)
+    ? []
+    : await stagesOf(plan, plan.whole, await batchesOf(tree, all, hasQuota ? 1 : BATCH_CHANGES));
   const guarded = inherited.concat(stages.flatMap((stage) => stage.guarded));
   const descendants = new Map(guarded.map((path) => [path, 0]));
   await eachPaced(plan.current.keys(), (path) => addDescendants(descendants, path, 1));
@@ -54,7 +56,7 @@ export async function roundsOf(
   }
   const steps = (await counterBatches(tree, plan.counters)).map(changesOfSteps);
   return rounds.concat(
-    stages.length === 0 ? { requests: [plan.changes] } : [],
+    stages.length === 0 ? { requests: [all] } : [],
     inWindows(steps, 1),
     inWindows(acls.map(() => [])),
     inWindows(guarding(held)),
@@ -71,12 +73,4 @@ function addDescendants(counts: Map<string, number>, path: string, znodes: numbe
     at = parentPath(at);
     if (counts.has(at)) counts.set(at, (counts.get(at) ?? 0) + znodes);
   }
-}
-
-/** None if the plan is one multi. */
-async function plannedStages(plan: CopyPlan, hasQuota: boolean): Promise<BatchStage[]> {
-  const { tree, changes, whole } = plan;
-  if (fitsOneRequest(tree, changes)) return [];
-  const batches = await batchesOf(tree, changes, hasQuota ? 1 : BATCH_CHANGES);
-  return whole === undefined ? stagesOf(plan, batches) : [{ guarded: [whole], batches }];
 }

@@ -10,37 +10,23 @@ export type CopyCommand = 'cp' | 'load' | 'mv' | 'undo' | 'cp --follow';
 
 interface CommandRules {
   /** A znode that it creates gets the times of its source. If not, `exact` and `plain` apply. */
-  readonly keepsTimes: boolean;
-  /** It fails rather than create a container or TTL znode as a persistent one. */
-  readonly refusesLostKinds: boolean;
+  readonly keepsTimes?: true;
+  /** It needs no consent to create a container or TTL znode as a persistent one. */
+  readonly acceptsLostKinds?: true;
   /** It deletes the znodes that the source lacks, and advances no counter beyond the source's. */
-  readonly makesEqual: boolean;
+  readonly makesEqual?: true;
   /** It deletes and creates again a znode that no write can make equal to its source. */
-  readonly replaces: boolean;
+  readonly replaces?: true;
   /** The znodes return to a parent that has counted them before. */
-  readonly restores: boolean;
+  readonly restores?: true;
 }
 
-const COPY: CommandRules = {
-  keepsTimes: false,
-  refusesLostKinds: true,
-  makesEqual: false,
-  replaces: false,
-  restores: false,
-};
-const EQUAL: CommandRules = {
-  ...COPY,
-  keepsTimes: true,
-  refusesLostKinds: false,
-  makesEqual: true,
-};
-
 export const COMMANDS: Readonly<Record<CopyCommand, CommandRules>> = {
-  cp: COPY,
-  load: COPY,
-  mv: { ...COPY, keepsTimes: true },
-  undo: { ...EQUAL, restores: true },
-  'cp --follow': { ...EQUAL, replaces: true },
+  cp: {},
+  load: {},
+  mv: { keepsTimes: true },
+  undo: { keepsTimes: true, acceptsLostKinds: true, makesEqual: true, restores: true },
+  'cp --follow': { keepsTimes: true, acceptsLostKinds: true, makesEqual: true, replaces: true },
 };
 
 export interface CopyChoices extends StepOptions {

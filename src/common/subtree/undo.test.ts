@@ -13,7 +13,6 @@ import { startServer } from '../../entry/testing.ts';
 import { GuardAction } from '../protocol/exact.ts';
 import { checkPlan } from './check.ts';
 import { ConcurrentWriteError, SubtreeError } from './errors.ts';
-import { UNDO_LABEL } from './guard.ts';
 import { readSubtree, ZNODE_HEAP_BYTES } from './read.ts';
 import { applyUndo, type Earlier, type EarlierZnode, planUndo, type UndoOptions } from './undo.ts';
 
@@ -207,7 +206,7 @@ it('warns if it cannot guard the existing znodes, unless it leaves them alone', 
 it('recreates an unreadable znode only if an interrupted run can have created it', async () => {
   const { zk, tree, earlier } = await setUp();
   await zk.setACL('/r/b', world(30));
-  await tree.guard('/r', GuardAction.blockAll, UNDO_LABEL);
+  await tree.guard('/r', GuardAction.blockAll, 'undo');
   await expect(planUndo(earlier, tree)).rejects.toThrow('cannot read /r/b');
   // A run that has znodes left to delete has not changed the ACL of an existing znode yet.
   await zk.create('/r/new');
@@ -219,7 +218,7 @@ it('finishes the work of an interrupted run, whose guard blocks reads', async ()
   const { server, zk, undo } = await setUp();
   await zk.setData('/r/b', 'wrong');
   const interrupted = await connect(server.connectString);
-  await treeOf(interrupted).guard('/r', GuardAction.blockAll, UNDO_LABEL);
+  await treeOf(interrupted).guard('/r', GuardAction.blockAll, 'undo');
   await interrupted.close();
   await undo();
   expect(await contents(zk, '/r')).toEqual(DATA);

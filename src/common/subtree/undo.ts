@@ -136,8 +136,8 @@ async function withWholeGuard(plan: CopyPlan, live: readonly LiveZnode[]): Promi
   const whole = hasExactWrites ? await commonRoot(root, changes) : undefined;
   if (whole === undefined) return plan;
   const locked = await mapPaced(live, ({ path, perms = 0 }) => (perms & Perm.admin ? null : path));
-  if (!locked.some((path) => isWithin(path, whole))) return { ...plan, whole };
-  return fitsOneRequest(tree, changes) ? plan : { ...plan, notes: [unguardedText(whole)] };
+  const isDenied = !fitsOneRequest(tree, changes) && locked.some((path) => isWithin(path, whole));
+  return isDenied ? { ...plan, notes: [unguardedText(whole)] } : { ...plan, whole };
 }
 
 /**

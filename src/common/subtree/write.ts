@@ -201,12 +201,9 @@ class PlanExecutor {
   /** Without the admin permission, only new subtrees are guarded. */
   private async stagesOf(batches: BatchStage['batches']): Promise<BatchStage[]> {
     const { root = '/', hasExactWrites = false, whole } = this.plan ?? {};
-    if (whole !== undefined) {
-      if ((await unless(this.guards.holdOnly([whole]), 'noAuth')) !== null)
-        return [{ guarded: [whole], batches }];
-      this.options.onNote?.(unguardedText(whole));
-    }
-    return stagesOf({ root, hasExactWrites }, batches);
+    const isDenied = whole && (await unless(this.guards.holdOnly([whole]), 'noAuth')) === null;
+    if (isDenied) this.options.onNote?.(unguardedText(whole));
+    return stagesOf({ root, hasExactWrites }, isDenied ? undefined : whole, batches);
   }
 
   private async setAclOnce({ path, acl, aversion }: PlannedAcl): Promise<void> {
