@@ -126,10 +126,7 @@ export const procedures = {
     const [, zxid] = await until('it is logged', async () =>
       /(0x\w+) \w+ delete \/app/.exec(await log()),
     );
-    const undo = commandOf(UNDO, /^quoll undo \/app/).replace(
-      /0x\w+/,
-      `0x${(BigInt(zxid) - 1n).toString(16)}`,
-    );
+    const undo = commandOf(UNDO, /^quoll undo \/app/).replace(/0x\w+/, zxid);
     assert.match(await errorOf(undo.replace(CONFIG, '--from /var/lib/quoll')), /--config/);
     await onServer('zk1', `echo yes | ${undo}`);
     await assertValue('hello');
