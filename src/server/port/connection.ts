@@ -573,8 +573,7 @@ export class Connection implements StreamHandler, Caller, ReplyOwner, ReplyHolde
   private recordProgress(): void {
     const nowMs = this.context.replica.clock.monotonicMs();
     if (this.phase === 'leaving') this.leftMs = nowMs;
-    const { isPaused, wait } = this.frames;
-    if (isPaused && wait !== null && this.phase !== 'closed') recordReadProgress(this, wait, nowMs);
+    if (this.phase !== 'closed') recordReadProgress(this, this.frames.wait, nowMs);
   }
 
   /** As a selector's interest set: 1 reading, 4 waiting to write. */

@@ -1,6 +1,7 @@
 import { Op } from '../../../common/protocol/constants.ts';
 import type { Caller, PingCounts } from '../caller.ts';
 import type { InputBuffer } from '../input/input.ts';
+import type { ConnectionWait } from '../input/waits.ts';
 import type { KeeperFraming } from '../keeper/framing.ts';
 import { elapsedMs } from './pending.ts';
 
@@ -15,6 +16,7 @@ export interface WaitingInput {
   readonly backlog: InputBuffer | null;
   /** A tenant's limit holds the first of them. */
   readonly isHeld: boolean;
+  readonly wait: ConnectionWait | null;
   readonly framing: KeeperFraming | null;
 }
 
@@ -103,7 +105,8 @@ export class OutOfOrderPingResponder implements PingCounts {
     const awaitsOutput = pending.isHeld && replies.output.account.wait !== null;
     const sinceUs = awaitsOutput ? pending.xid : pending.awaitsLogSinceUs;
     const leftMs = sinceUs === null ? limitMs : limitMs - elapsedMs(nowMs, sinceUs);
-    if (leftMs > 0) return this.frames.isHeld ? 0 : leftMs;
+    const { isHeld, wait } = this.frames;
+    if (leftMs > 0) return isHeld || wait === 'unread-replies' ? 0 : leftMs;
     // The client of a server that is not ready, or alone cannot write, may do better elsewhere.
     const { isStalled } = context.replica.liveness.writePath;
     return !isStalled && context.service().acceptsSessions ? 0 : limitMs;

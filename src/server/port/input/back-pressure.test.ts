@@ -131,7 +131,7 @@ describe('a client that reads slowly', () => {
     }
   });
 
-  it('keeps its session while it reads deferred replies and its pings are not read', () => {
+  it('keeps its session while it reads deferred replies, which its ping overtakes', () => {
     const { server, peer } = clientWithReadsBehindWrite();
     finishAll(server);
     peer.send(request(Xid.ping, Op.ping));
@@ -139,7 +139,7 @@ describe('a client that reads slowly', () => {
       server.clock.advance(2_000);
       return readOn({ server, peer });
     });
-    expect(counts).toEqual([4, 6, 8, 10, 12, 14, 15]);
+    expect(counts).toEqual([4, 7, 9, 11, 13, 15, 15]);
     server.clock.advance(6_000);
     expect(peer.closed).toBe(true);
   });

@@ -67,14 +67,18 @@ function hasItsWrites({ account, context }: Caller): boolean {
 }
 
 /**
- * The client of a paused connection has read some of its replies. That counts as a heartbeat,
- * because its pings are stuck in the paused input. On a connection that is not paused it proves
- * nothing: the kernel accepts a lot of data for a dead host.
+ * The client has read some of the replies that its requests wait for. That counts as a heartbeat,
+ * because its pings may be stuck in the paused input, and kazoo sends none while it reads. Other
+ * output proves nothing: the kernel accepts a lot of data for a dead host.
  */
-export function recordReadProgress(caller: Caller, wait: ConnectionWait, nowMs: number): void {
+export function recordReadProgress(
+  caller: Caller,
+  wait: ConnectionWait | null,
+  nowMs: number,
+): void {
   const { bytes, account } = caller.replies.output;
-  const awaitsClient = wait === 'unread-replies' || account.wait === 'socket';
-  if (!awaitsClient && bytes <= OUTPUT_HIGH_WATER_BYTES) return;
+  const isBehind = wait !== null && bytes > OUTPUT_HIGH_WATER_BYTES;
+  if (!isBehind && wait !== 'unread-replies' && account.wait !== 'socket') return;
   const { attachment } = caller;
   caller.nowMs = nowMs;
   if (attachment !== null) caller.context.replica.leases.noteInput(attachment, nowMs);

@@ -65,8 +65,8 @@ export type TenantWait =
   | 'tenant-growth';
 
 /**
- * Whether the wait depends on other servers or on a disk, and so may be long. As in a `TenantWait`,
- * the stream is then read up to a bound, so that the client's pings and its close are seen.
+ * Whether the wait depends on other servers, a disk or the client's link, and so may be long. As in
+ * a `TenantWait`, the stream is then read up to a bound, so that pings and a close are seen.
  */
 export function readsAhead(wait: ConnectionWait): boolean {
   return LONG_WAITS.has(wait);
@@ -74,6 +74,7 @@ export function readsAhead(wait: ConnectionWait): boolean {
 
 const LONG_WAITS = new Set<ConnectionWait>([
   'handshake',
+  'unread-replies',
   'leader',
   'earlier-requests',
   'server-limit',

@@ -24,6 +24,8 @@ export class ReplyAccount {
   /** The part of them that nothing has admitted. */
   unplannedBytes = 0;
   hasOutgrown = false;
+  /** Its latest large read has passed the waiting ones. */
+  hasPassed = false;
   /** What its replies share, oldest first. */
   readonly values: SharedValue[] = [];
   /** At least its largest unsent reply, and at most all of them. */

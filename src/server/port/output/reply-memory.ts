@@ -41,6 +41,8 @@ export class ReplyMemory implements Flushable {
   promisedBytes = 0;
   /** The size of all values that unsent replies share, orphans or not. */
   private sharedBytes = 0;
+  /** The part of `bytes` that reads hold which have passed. It keeps no other read waiting. */
+  private passedBytes = 0;
   private readonly turn: EventLoopTurn;
   private readonly clock: Clock;
   /** How many unsent replies refer to each shared value. */
@@ -95,7 +97,12 @@ export class ReplyMemory implements Flushable {
   /** Whether a read may start that adds `bytes`. If not, `resumeReads` is called when it may. */
   admit(account: ReplyAccount, bytes: number): boolean {
     const isNext = this.waiting.length === 0 || this.served === account;
-    if ((isNext && this.bytes < this.bytesMax) || this.mayPass(bytes)) return true;
+    if (isNext && this.bytes < this.roomBytes) return true;
+    if (this.mayPass(bytes)) {
+      if (!account.hasPassed) this.passedBytes += account.copiedBytes;
+      account.hasPassed = true;
+      return true;
+    }
     if (account.wait !== 'memory') this.waiting.push(account);
     this.schedule();
     return false;
@@ -123,6 +130,8 @@ export class ReplyMemory implements Flushable {
   count(account: ReplyAccount, copiedBytes: number, sharedBytes: number): void {
     const countedBytes = Math.max(copiedBytes - OUTPUT_ALLOWANCE_BYTES, 0);
     this.bytes += countedBytes - account.copiedBytes;
+    if (account.hasPassed) this.passedBytes += countedBytes - account.copiedBytes;
+    if (countedBytes === 0 && account.copiedBytes > 0) account.hasPassed = false;
     account.copiedBytes = countedBytes;
     account.unplannedBytes = Math.min(account.unplannedBytes, countedBytes);
     account.hasOutgrown &&= countedBytes > 0;
@@ -137,7 +146,7 @@ export class ReplyMemory implements Flushable {
       this.cancelCheck?.();
       this.cancelCheck = null;
     }
-    if (this.waiting.length > 0 && this.bytes < this.bytesMax) this.schedule();
+    if (this.waiting.length > 0 && this.bytes < this.roomBytes) this.schedule();
   }
 
   /** One more unsent reply refers to `value`, which comes from the znode in `row`. */
@@ -186,8 +195,8 @@ export class ReplyMemory implements Flushable {
   flush(): void {
     this.isScheduled = false;
     this.keepInvariant();
-    if (this.waiting.length > 0) this.dropDownTo(this.bytesMax - 1, isStalled);
-    while (this.waiting.length > 0 && this.bytes < this.bytesMax) {
+    if (this.waiting.length > 0) this.dropDownTo(this.roomBytes - 1, isStalled);
+    while (this.waiting.length > 0 && this.bytes < this.roomBytes) {
       const next = (this.isNewestNext ? this.waiting.pop() : this.waiting.shift()) as ReplyAccount;
       this.isNewestNext = !this.isNewestNext;
       next.wait = null;
@@ -197,11 +206,16 @@ export class ReplyMemory implements Flushable {
     }
   }
 
+  /** The size of `bytes` below which the next read in turn may start. */
+  private get roomBytes(): number {
+    return this.bytesMax + Math.min(this.passedBytes, this.bytesMax / 4);
+  }
+
   /** On a slow link, large replies can keep their memory for minutes. Far smaller ones pass. */
   private mayPass(bytes: number): boolean {
     const largestBytes = this.largestBytes();
-    const fits = this.bytes + bytes <= 1.25 * this.bytesMax + largestBytes;
-    return fits && bytes * PASSING_RATIO <= largestBytes;
+    if (this.passedBytes + bytes > this.bytesMax / 4) return false;
+    return bytes * PASSING_RATIO <= largestBytes && bytes <= this.spareBytes + largestBytes;
   }
 
   private noteReply(account: ReplyAccount, bytes: number): void {

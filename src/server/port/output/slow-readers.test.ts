@@ -211,6 +211,32 @@ it.each([
   expect(countsOf([local])).toEqual([requests.length]);
 });
 
+it('reads that pass the waiting ones do not starve them', () => {
+  const { server, link, local } = start(create('/large', text(900)));
+  link.connect([get('/large')]);
+  times(75, () => link.connect(times(20, () => copying(100))));
+  link.run(1_000, 3_000);
+  server.exchange(local, copying(200));
+  link.run(5_000, 3_000);
+  expect(countsOf([local])).toEqual([1]);
+});
+
+it.each([
+  ['a write', [get('/0'), set('/a')]],
+  ['more reads', [get('/0'), get('/1'), get('/2')]],
+])('pings are answered, and keep the session, while %s must wait for the socket', (_, requests) => {
+  const { server, link } = start(...times(3, (i) => create(`/${i}`, text(900))));
+  for (const path of ['/1', '/2']) link.connect([get(path)]);
+  const peer = link.connect(requests, 4_000);
+  for (let i = 0; i < 10; i++) {
+    server.exchange(peer, request(Xid.ping, Op.ping));
+    server.clock.advance(1_000);
+  }
+  link.run(2_000, 20_000);
+  const xids = replies(peer).map(({ xid }) => xid);
+  expect([xids.length, xids.at(-1)]).toEqual([10 + requests.length, expect.toBeOneOf([2, 3])]);
+});
+
 describe('slow readers that each get another version wait, and are not disconnected', () => {
   it.each([
     ['a value', [create('/n', text(500))], get('/n'), () => set('/n', text(500))],
