@@ -91,8 +91,11 @@ it('a flag that a message names by itself belongs to a command that can print th
   for (const [path, text] of sources) {
     if (!path.startsWith('src/cli/commands/') || path.endsWith('/index.ts')) continue;
     const own = program.commands.filter((one) => new RegExp(`['\`]${one.name()}['\` ]`).test(text));
-    for (const file of importsOf(path))
+    for (const file of importsOf(path)) {
+      // Completion applies the defaults of the command on the line, and prints no error.
+      if (path.endsWith('/completion.ts') && file.startsWith('src/cli/defaults/')) continue;
       allowed.set(file, new Set([...(allowed.get(file) ?? []), ...own.flatMap(flagsOf)]));
+    }
   }
   const everywhere = new Set(flagsOf(program));
   // A server also answers the commands of other processes.

@@ -69,8 +69,10 @@ describe('every command', () => {
     ['--digest-alg', /^--(alg|algorithm|digest-algorithm|hash)$/],
     ['--until', /^--(to|end|before|at|as-of|up-to)$/],
   ])('has no other word for %s', (_, synonyms) => {
+    // These have other meanings: a destination, and the transaction after that of `--until`.
+    const distinct = ['undo --to', 'undo --before'];
     const isOther = ({ short = '', long = '' }: Option, name: string) =>
-      [short, long].some((flag) => synonyms.test(flag) && `${name} ${flag}` !== 'undo --to');
+      [short, long].some((flag) => synonyms.test(flag) && !distinct.includes(`${name} ${flag}`));
     expect(offenders(isOther)).toEqual([]);
   });
 

@@ -3,6 +3,7 @@
 import { once } from 'node:events';
 import { rmSync, writeFileSync } from 'node:fs';
 import { type AddressInfo, createConnection, createServer } from 'node:net';
+import { relative } from 'node:path';
 import { afterAll, afterEach, beforeEach, expect, it, vi } from 'vitest';
 import { newDirectory, TestRun } from '../../../test/kit/running-server.test-helper.ts';
 import { propertyLine } from '../../common/base/properties.ts';
@@ -131,7 +132,11 @@ it.each([
   [{ QUOLL_SASL_USER: 'bob', QUOLL_SASL_PASSWORD: 'pw' }, 'sasl: bob'],
   [{ QUOLL_JAAS: jaas }, 'sasl: bob'],
   [{ QUOLL_TLS_CA: `${dir}/ca.pem`, QUOLL_TLS_CERT: `${dir}/client-alice.pem` }, 'x509: CN=alice'],
-  [{ QUOLL_CLIENT_JVMFLAGS: `-Djava.security.auth.login.config=${jaas}` }, 'sasl: bob'],
+  // As in zkCli.sh, a space would end this flag, and the temporary directory may have one.
+  [
+    { QUOLL_CLIENT_JVMFLAGS: `-Djava.security.auth.login.config=${relative('.', jaas)}` },
+    'sasl: bob',
+  ],
 ])('the shell logs in with %j only to its own ensemble', async (variables, identity) => {
   for (const [name, value] of Object.entries(variables)) vi.stubEnv(name, value);
   const script = `whoami\nconnect ${other}\nwhoami\nget /private\nconnect ${home}\nwhoami\n`;

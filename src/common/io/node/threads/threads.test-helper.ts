@@ -19,7 +19,8 @@ async function bundle(): Promise<URL> {
   process.once('exit', () => rmSync(directory, { recursive: true, force: true }));
   const input = fileURLToPath(new URL('../../../../entry/io-thread.ts', import.meta.url));
   const file = `${directory}/io-thread.cjs`;
-  await (await rolldown({ input, external: [/^node:/] })).write({ file, format: 'cjs' });
+  const build = await rolldown({ input, external: [/^node:/, 'koffi'] });
+  await build.write({ file, format: 'cjs' });
   return pathToFileURL(file);
 }
 
