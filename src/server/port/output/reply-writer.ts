@@ -26,21 +26,12 @@ const GUARD_REFUSED =
   'guard refused: too many guards; run fewer commands at a time, or release the abandoned guards that "quoll status" lists';
 /** Bytes of length, xid, zxid and err ahead of a reply's body. */
 const REPLY_HEADER_BYTES = 20;
-/** For each cause of a drop: the log message, and the reason of the close. */
-const DROPS: Record<DropCause, readonly [string, string]> = {
-  stalled: [
-    'connection closed: output buffer limit exceeded because the client is not reading its replies; fix the client if it stalls, or else add memory and raise quoll.maxUnreadBytes if it is set',
-    'the client did not read its replies',
-  ],
-  outgrown: [
-    'connection closed: output buffer limit exceeded by replies to reads that a write follows; their values may have grown while they waited, so send the write after the replies, or add memory and raise quoll.maxUnreadBytes if it is set',
-    'its replies were too large',
-  ],
-  behind: [
-    'connection closed: output buffer limit exceeded by unsent events, or by unsent values that have since been replaced; add memory and raise quoll.maxUnreadBytes if it is set',
-    'its unsent output took too much memory',
-  ],
-};
+const STALLED =
+  'connection closed: output buffer limit exceeded because the client is not reading its replies; fix the client if it stalls, or else add memory and raise quoll.maxUnreadBytes if it is set';
+const OUTGROWN =
+  'connection closed: output buffer limit exceeded by replies to reads that a write follows; their values may have grown while they waited, so send the write after the replies, or add memory and raise quoll.maxUnreadBytes if it is set';
+const BEHIND =
+  'connection closed: output buffer limit exceeded by unsent events, or by unsent values that have since been replaced; add memory and raise quoll.maxUnreadBytes if it is set';
 /** A frame's length excludes the length field. */
 const LENGTH_BYTES = 4;
 /** A shorter list is copied faster than it is passed to `writev`. */
@@ -389,9 +380,9 @@ export class ReplyWriter implements BodyWriter {
   /** Logs that the connection is closed for its output, and returns the reason of the close. */
   reportDrop(cause: DropCause): string {
     const { context, remoteAddress } = this.owner;
-    const [message, reason] = DROPS[cause];
+    const message = cause === 'stalled' ? STALLED : cause === 'outgrown' ? OUTGROWN : BEHIND;
     context.counters.slowConsumersDropped++;
     context.rejectionLog.log(message, remoteAddress, { unreadBytes: this.output.bytes });
-    return reason;
+    return cause === 'stalled' ? 'the client did not read its replies' : 'its output was too large';
   }
 }
