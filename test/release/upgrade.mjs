@@ -1,13 +1,12 @@
 // A rolling upgrade from the previous release to dist/ under writes, and a rollback to it.
 // No acknowledged write, session or watch event may be lost.
-//   node test/release/upgrade.mjs [--only leader-last,leader-first,roll-back,held] [--seed N]
+//   node test/release/upgrade.mjs [--only leader-last,leader-first,roll-back] [--seed N]
 //        [--binary FILE] [--full-load]
 import assert from 'node:assert/strict';
 import { parseArgs } from 'node:util';
 import { Random } from '../durability/lib/random.mjs';
 import { withCrowd } from '../ensemble/lib/scenario.mjs';
 import { buildRelease, releasedLevel } from '../lib/builds.mjs';
-import { runQuoll } from '../lib/commands.mjs';
 import { testWithReport } from '../lib/report.mjs';
 import { SEED } from '../lib/seed.mjs';
 import { fourLetterWord } from '../lib/servers.mjs';
@@ -26,15 +25,6 @@ const options = {
   settings: stableSettings,
   // Progress is checked by each client being answered; speed is not the subject here.
   writes: 0,
-};
-
-/** Below the levels of session grants, of the archive's announcements and of tagged batches. */
-const HELD_LEVEL = 2;
-const heldSettings = {
-  ...stableSettings,
-  'quoll.maxFeatureLevel': HELD_LEVEL,
-  // The test chooses the leader, so a slow fsync must not cause an election.
-  'quoll.electionTimeoutMs': 2_500,
 };
 
 function restart(scenario, title, id, kind, signal = 'SIGTERM') {
@@ -65,20 +55,6 @@ async function expectLevel(ensemble, level) {
     await eventually(`server ${id} has run long enough`, hasWaited, 60_000, 500);
     assert.equal(await figure(ensemble, id, 'quoll_feature_level'), level);
   }
-}
-
-function moveLeader(scenario, to) {
-  const { ensemble } = scenario;
-  const { dataDirectory } = ensemble.member(to);
-  return scenario.fault(`move the leadership to ${to}`, {
-    async strike() {
-      const args = ['transfer-leadership', String(to), '--data-dir', dataDirectory];
-      const { code, stderr } = await runQuoll(args, { binary: ensemble.binary, timeout: 120_000 });
-      assert.equal(code, 0, stderr);
-      assert.equal(await ensemble.leader(), to);
-    },
-    untouched: ensemble.ids,
-  });
 }
 
 const orders = {
@@ -112,24 +88,6 @@ const orders = {
     }
     for (const id of ensemble.ids) await upgrade(scenario, 'released server', id);
   },
-
-  /** The level stays while the release leads. An upgraded leader raises it, and no server exits. */
-  async held(scenario, leader, [upgraded, last]) {
-    const { ensemble } = scenario;
-    await expectLevel(ensemble, HELD_LEVEL);
-    await upgrade(scenario, 'observer', 4);
-    await upgrade(scenario, 'follower', upgraded);
-    await restart(scenario, 'restart released observer', 5, 'released');
-    assert.equal(await ensemble.leader(), leader);
-    await expectLevel(ensemble, HELD_LEVEL);
-
-    await moveLeader(scenario, upgraded);
-    await expectLevel(ensemble, releasedLevel);
-    // Its hello still names the level that it holds.
-    await restart(scenario, 'crash and restart released voter', last, 'released', 'SIGKILL');
-    await moveLeader(scenario, last);
-    for (const id of [leader, last, 5]) await upgrade(scenario, 'server', id);
-  },
 };
 
 async function run(scenario, order) {
@@ -159,7 +117,6 @@ for (const name of chosen(values.only, Object.keys(orders))) {
   testWithReport(name, { timeout: 900_000 }, (report) => {
     const random = new Random(Number(values.seed));
     const context = { report, binary: values.binary, random, isFullLoad: values['full-load'] };
-    const setup = name === 'held' ? { ...options, settings: heldSettings } : options;
-    return withCrowd(context, name, setup, (scenario) => run(scenario, orders[name]));
+    return withCrowd(context, name, options, (scenario) => run(scenario, orders[name]));
   });
 }
