@@ -112,7 +112,7 @@ describe('a leader selector', () => {
     expect(await zk.getChildren('/other')).toEqual([]);
   });
 
-  it("reports an error of the task that it has stopped, except an abort", async () => {
+  it('reports an error of the task that it has stopped, except an abort', async () => {
     const onError = vi.fn();
     const failure = new Error('of the task');
     const calls: ((signal: AbortSignal) => Promise<unknown>)[] = [
