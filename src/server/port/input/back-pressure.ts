@@ -68,8 +68,8 @@ function hasItsWrites({ account, context }: Caller): boolean {
 
 /**
  * The client has read some of the replies that its requests wait for. That counts as a heartbeat,
- * because its pings may be stuck in the paused input, and kazoo sends none while it reads. Other
- * output proves nothing: the kernel accepts a lot of data for a dead host.
+ * because its pings may be stuck in the paused input, or it may send none while it reads.
+ * Other output proves nothing: the kernel accepts a lot of data for a dead host.
  */
 export function recordReadProgress(
   caller: Caller,
