@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto';
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
-import { connect, createServer, type Server, type Socket } from 'node:net';
+import { connect, type Socket } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Reader } from '../../src/common/base/reader.ts';
@@ -23,37 +23,17 @@ import {
   replyOf,
   request,
 } from '../../src/server/port/server.test-helper.ts';
+import { freePort } from '../lib/ports.mjs';
 
 /** A directory for one test. */
 export function newDirectory(): string {
   return mkdtempSync(join(tmpdir(), 'quoll-run-'));
 }
 
-/**
- * Below Linux's ephemeral range, where an outgoing connection could take the port of a server that
- * is briefly down.
- */
-const FIRST_PORT = 10_000;
-const PORTS = 20_000;
+export { freePort };
 
-/** Distinct ports that were free a moment ago. */
-export async function freePorts(count: number): Promise<number[]> {
-  const held = new Map<number, Server>();
-  while (held.size < count) {
-    const port = FIRST_PORT + Math.floor(Math.random() * PORTS);
-    const server = createServer();
-    const isFree = await new Promise<boolean>((resolve) => {
-      server.once('error', () => resolve(false));
-      server.listen(port, '127.0.0.1', () => resolve(true));
-    });
-    if (isFree) held.set(port, server);
-  }
-  for (const server of held.values()) await new Promise((resolve) => server.close(resolve));
-  return [...held.keys()];
-}
-
-export async function freePort(): Promise<number> {
-  return (await freePorts(1))[0] ?? 0;
+export function freePorts(count: number): Promise<number[]> {
+  return Promise.all(Array.from({ length: count }, freePort));
 }
 
 export async function isListening(port: number): Promise<boolean> {

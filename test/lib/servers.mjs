@@ -2,7 +2,7 @@
 // loopback port. See test/README.md.
 
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
-import { connect, createServer } from 'node:net';
+import { connect } from 'node:net';
 import { join, resolve } from 'node:path';
 import { buildRelease, projectRoot } from './builds.mjs';
 import { launch } from './commands.mjs';
@@ -10,34 +10,8 @@ import { classPath, zookeeperClassPath } from './jars.mjs';
 import { pauseMs } from './waiting.mjs';
 import { Connection } from './wire.mjs';
 
+export { freePort } from './ports.mjs';
 export { classPath, projectRoot };
-
-/**
- * Below those that Linux takes for outgoing connections: of these one may be gone before the server
- * that it is meant for listens, which takes an observer that joins some seconds.
- */
-const firstPort = 10_000;
-/** Leaves room for `quoll ensemble`, which also listens 1000 above its base port. */
-const portCount = 21_000;
-const given = new Set();
-
-function isFree(port) {
-  return new Promise((done) => {
-    const probe = createServer();
-    probe.on('error', () => done(false));
-    probe.listen(port, () => probe.close(() => done(true)));
-  });
-}
-
-/** A port that was free a moment ago, another one each time. */
-export async function freePort() {
-  for (;;) {
-    const port = firstPort + Math.floor(Math.random() * portCount);
-    if (given.has(port)) continue;
-    given.add(port);
-    if (await isFree(port)) return port;
-  }
-}
 
 /** `super:admin`, as `DigestAuthenticationProvider.superDigest` wants it. */
 const superDigest = 'super:xQJmxLMiHGwaqBvst5y6rkB6HQs=';
