@@ -6,7 +6,6 @@ import { checkDeadline } from './checkers/deadline.ts';
 import { checkEphemerals } from './checkers/ephemerals.ts';
 import { checkExactlyOnce } from './checkers/exactly-once.ts';
 import { checkExpiry } from './checkers/expiry.ts';
-import { checkLevels } from './checkers/levels.ts';
 import { checkLocks } from './checkers/locks.ts';
 import { checkGhosts, checkPings } from './checkers/pings.ts';
 import { checkRealTime, checkSync } from './checkers/real-time.ts';
@@ -33,8 +32,6 @@ export interface Terms {
   /** The longest one between sites. */
   readonly roundTripMs: number;
   readonly standings: readonly Bootstrap[];
-  /** The feature levels of the running servers; empty unless they have all run for long enough. */
-  readonly runningLevels: readonly number[];
   /** When the run ended, and how long it had been free of faults by then. */
   readonly endUs: number;
   readonly quietUs: number;
@@ -70,7 +67,6 @@ export function check(history: ClientHistory, decided: DecidedLog, terms: Terms)
     ...named('locks', checkLocks(evidence)),
     ...named('watches', checkWatches(evidence)),
     ...named('configurations', checkConfigurations(evidence)),
-    ...named('levels', checkLevels(evidence, terms.runningLevels)),
     ...named('convergence', checkConvergence(decided, members, terms.standings, appliedUntilUs)),
   ];
 }

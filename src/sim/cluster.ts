@@ -1,6 +1,5 @@
 import type { Checksums } from '../common/io/checksums.ts';
 import { type Ballot, compareBallots } from '../core/paxos/ballot.ts';
-import { FeatureLevelError } from '../core/state/ensemble.ts';
 import type { ReplicaHooks } from '../server/replica/hooks.ts';
 import { SplitBrainChecker } from './checkers/split-brain-checker.ts';
 import { CLIENT_PORT, KEY_FILE, serverLine, serverLinesFor, simulatedConfig } from './config.ts';
@@ -211,7 +210,7 @@ export class SimCluster {
   addOutsider({ id, serverLines, ...options }: Outsider): SimServer {
     const lines = [...this.lines.filter((line) => !QUORUM_LINE.test(line)), ...serverLines];
     const { setup } = this.options;
-    return this.testbed.addServer(id, { ...options, lines, setup, level: this.newestLevel });
+    return this.testbed.addServer(id, { ...options, lines, setup });
   }
 
   get checksums(): Checksums {
@@ -252,21 +251,6 @@ export class SimCluster {
     this.impostor.start();
   }
 
-  /** Installs the newest version on every machine, for the next start. */
-  finishUpgrade(): void {
-    const level = this.newestLevel;
-    for (const server of [...this.everyone, ...this.spares]) {
-      server.level = level;
-      const isOutdated = server.process !== null && server.runningLevel < level;
-      // Members reject an observer that is too old, and it retries forever.
-      if (isOutdated && !this.decided.votes(server.id)) server.crashAndRestart();
-    }
-  }
-
-  get newestLevel(): number {
-    return Math.max(...[...this.everyone, ...this.spares].map((server) => server.level));
-  }
-
   start(): void {
     for (const server of this.everyone) this.startNow(server);
   }
@@ -290,8 +274,6 @@ export class SimCluster {
     if (error !== null) {
       const failure = { server, error, wasEmpty: !server.hasServed };
       if (!this.mayEnd(failure)) this.failures.push(failure);
-      // The error asks for an upgrade, so install the newest version.
-      if (error instanceof FeatureLevelError) server.level = this.newestLevel;
     }
     this.startLater(server);
   }

@@ -62,11 +62,6 @@ export class DecidedLog {
     return last === undefined || isVoterIn(last, server);
   }
 
-  /** True if the server was a voter in every configuration. */
-  hasAlwaysVoted(server: number): boolean {
-    return this.configurations.every((each) => isVoterIn(each, server));
-  }
-
   /** The last slot that the server has applied since its last recovery. */
   reachedBy(server: number): number {
     return this.reached.get(server) ?? 0;

@@ -1,6 +1,6 @@
 import type { Prng } from '../common/base/prng.ts';
 import { SECTOR_BYTES } from '../common/io/memory/inode.ts';
-import { LEVEL_NEXT, type SimServer } from './server.ts';
+import type { SimServer } from './server.ts';
 import { strikeAll } from './staggered.ts';
 import { stalledDisk } from './stalled-disk.ts';
 import { takingTurns } from './taking-turns.ts';
@@ -129,19 +129,6 @@ function stampede(victims: Victims): () => void {
   return () => network.links.heal();
 }
 
-/**
- * Installs the next version on one server and on all spares. An observer that still has the old
- * version exits when the feature level rises, and is upgraded then.
- */
-function upgrade(victims: Victims): () => void {
-  const { servers: all, spares } = victims.cluster;
-  const left = all.filter(({ level }) => level < LEVEL_NEXT);
-  const server = left.length > 0 ? victims.prng.pick(left) : oneOf(victims);
-  for (const each of [server, ...spares]) each.level = LEVEL_NEXT;
-  server.shutDown();
-  return () => victims.cluster.startLater(server, victims.prng.between(1, 50_000));
-}
-
 function slowDisk(victims: Victims): () => void {
   const server = oneOf(victims);
   server.speed.slowness = victims.prng.magnitude(3, 1_000);
@@ -243,7 +230,6 @@ export const FAULTS: Readonly<Record<string, Fault>> = {
   fullDisk,
   diskError,
   rollingRestart,
-  upgrade,
   stampede,
 };
 

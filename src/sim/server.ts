@@ -14,7 +14,6 @@ import type { SimWorld } from '../common/io/memory/world.ts';
 import type { Peer } from '../common/io/network.ts';
 import type { Secrets } from '../common/io/secrets.ts';
 import type { Paxos } from '../core/paxos/paxos.ts';
-import { FeatureLevelError, LEVEL_SUPPORTED } from '../core/state/ensemble.ts';
 import type { State } from '../core/state/state.ts';
 import type { HttpControl } from '../server/admin/http/host.ts';
 import type { ProcessStatus } from '../server/admin/process-status.ts';
@@ -26,9 +25,6 @@ import type { Bucket } from './archive/bucket.ts';
 import { KEY_FILE, KEY_LINES } from './config.ts';
 import { reportingContacts } from './contacts.ts';
 import { type DiskSpeed, timedBy } from './disk-timing.ts';
-
-/** The feature level of a pretended next version. It changes no outcome. */
-export const LEVEL_NEXT: number = LEVEL_SUPPORTED + 1;
 
 /** Deterministic functions that the simulator takes from Node.js. */
 export interface SimPlatform {
@@ -102,9 +98,6 @@ export class SimServer {
   config: ServerConfig;
   disk: SimDisk = new SimDisk();
   process: SimProcess | null = null;
-  /** The feature levels of the installed version and of the running one. */
-  level: number = LEVEL_SUPPORTED;
-  runningLevel: number = LEVEL_SUPPORTED;
   /** True once a process has served from this disk. */
   hasServed = false;
   /** How often the disk was wiped. Each empty disk gets a new replica identity. */
@@ -142,15 +135,9 @@ export class SimServer {
     const { world, checksums, hashes } = this.surroundings;
     const process = new SimProcess(world, this.name);
     this.process = process;
-    // Any other error that is thrown into the loop is a finding.
-    process.onError = (error) => {
-      if (!(error instanceof FeatureLevelError)) throw error;
-      this.exited(process, error);
-    };
     this.host.isUp = true;
     this.disk.schedule = timedBy(process, this.prng, this.speed);
-    this.runningLevel = this.level;
-    this.note('starts', { level: this.level });
+    this.note('starts');
     const { onContact } = this.options;
     const { bucketOf, uptimeMs, ...setup } = this.options.setup;
     const sockets = {
@@ -170,7 +157,6 @@ export class SimServer {
       watchTuning: this.id % 2 === 0 ? FEW_WATCHES_PER_TURN : undefined,
       cachedChildrenMin: 1,
       waitsForSpace: true,
-      levelSupported: this.level,
       hostName: this.name,
       ...(bucketOf && { openS3: () => bucketOf(this.name).connect(process, this.name) }),
       ...setup,

@@ -8,9 +8,7 @@ import { Trace } from '../common/io/memory/trace.ts';
 import { SimWorld } from '../common/io/memory/world.ts';
 import type { Peer } from '../common/io/network.ts';
 import { Err } from '../common/protocol/constants.ts';
-import { FeatureLevelError } from '../core/state/ensemble.ts';
 import { ReplacedError } from '../server/cluster/bootstrap/ensemble-bootstrap.ts';
-import { DEFAULT_TIMEOUTS } from '../server/config/timeouts.ts';
 import { StorageError } from '../server/storage/errors.ts';
 import { isAccident, OperatorAccidents } from './accidents/accidents.ts';
 import { ageDisks, agedSetup } from './aging.ts';
@@ -28,7 +26,6 @@ import { checkRest } from './checkers/rest.ts';
 import { SimCiphers } from './ciphers.ts';
 import { SimClient } from './client.ts';
 import { type Failure, SimCluster } from './cluster.ts';
-import { commandsOf } from './commands.ts';
 import { SUPER_AUTH } from './config.ts';
 import { Deployer } from './deployer.ts';
 import { fillAllDisks } from './full-disks.ts';
@@ -38,7 +35,7 @@ import { Nemesis } from './nemesis.ts';
 import { ReconfigOperator } from './operator.ts';
 import type { Options } from './options.ts';
 import { measureIdle, skipWeeks } from './resting.ts';
-import type { SimPlatform, SimServer } from './server.ts';
+import type { SimPlatform } from './server.ts';
 import { placeAtSites } from './sites.ts';
 import { changePolicies } from './tenant-workload.ts';
 import { Testbed } from './testbed.ts';
@@ -168,9 +165,7 @@ export class Simulation {
     const stall = await this.findStall(nemesis);
     if (this.hasFindings()) return this.judge();
     if (stall !== null) return this.result(Verdict.liveness, [stall]);
-    // A restarted member holds the feature level back.
-    const holdMs = this.hasRaisedLevel() ? 0 : DEFAULT_TIMEOUTS.observerReconnectMs;
-    await world.run((SETTLING_MS + holdMs) * 1_000, this.hasFindings);
+    await world.run(SETTLING_MS * 1_000, this.hasFindings);
     const leftOver = options.backToNormal ? await this.findLeftOver(healedUs) : [];
     if (leftOver.length > 0) return this.result(Verdict.correctness, leftOver);
     this.isSettled = !this.hasFindings();
@@ -236,18 +231,10 @@ export class Simulation {
     return [...breaches, ...(await skipWeeks(testbed, cluster, tickTimeOf(options.lines)))];
   }
 
-  private hasRaisedLevel(): boolean {
-    const { decided, newestLevel } = this.cluster;
-    return decided.entries.some((entry) =>
-      commandsOf(entry).some(({ level }) => level === newestLevel),
-    );
-  }
-
-  /** Repairs the network, completes upgrades and rollouts, and starts all stopped servers. */
+  /** Repairs the network, completes rollouts, and starts all stopped servers. */
   private heal(): void {
     this.network.links.heal();
     this.archive?.heal();
-    this.cluster.finishUpgrade();
     this.deployer?.finish();
     for (const server of this.cluster.everyone) this.cluster.startLater(server, 0);
   }
@@ -392,11 +379,6 @@ export class Simulation {
     if (isDiskError(error, 'ENOSPC') && wasEmpty) return true;
     // The server's id belongs to the lost replica until the operator replaces it.
     if (error instanceof ReplacedError && nemesis?.wiped.has(server) === true) return true;
-    // Raising the feature level does not wait for an absent non-voter, which may have become a
-    // voter since.
-    if (error instanceof FeatureLevelError) {
-      return !this.cluster.decided.hasAlwaysVoted(server.id);
-    }
     // A server with a corrupt disk may refuse to serve.
     return nemesis?.lying.has(server) === true && !(error instanceof AssertionError);
   }
@@ -409,14 +391,11 @@ export class Simulation {
       follows: cluster.joined.includes(server),
       isExcused: !this.isQuiet || nemesis?.isUnsound(server) === true,
     }));
-    // Peers may reject a server with a corrupt disk forever.
-    const isWhole = this.isSettled && standings.every(({ isExcused }) => !isExcused);
     const wrong = check(this.history, cluster.decided, {
       isAlone: servers === 1 && spares === 0,
       nearWraps,
       ageBits,
       standings,
-      runningLevels: isWhole ? cluster.servers.map(levelOf) : [],
       roundTripMs: this.options.roundTripMs,
       endUs: world.nowUs,
       quietUs: this.isSettled ? SETTLING_MS * 1_000 : 0,
@@ -454,11 +433,6 @@ export class Simulation {
       slots: this.cluster.decided.entries.length,
     };
   }
-}
-
-/** A server that does not serve cannot report its level. */
-function levelOf({ isServing, runningLevel }: SimServer): number {
-  return isServing ? runningLevel : 1;
 }
 
 function tickTimeOf(lines: readonly string[]): number {

@@ -26,12 +26,11 @@ export interface TestbedOptions {
   readonly patienceSeconds?: number;
 }
 
-/** Defaults: an exact clock, an honest disk, this version's level, and no restart after an exit. */
+/** Defaults: an exact clock, an honest disk, and no restart after an exit. */
 export interface MachineOptions
   extends Partial<Omit<ServerOptions, 'id' | 'config' | 'setup' | 'hooks'>> {
   /** Lines of zoo.cfg, besides those of `simulatedConfig`. */
   readonly lines?: readonly string[];
-  readonly level?: number;
   readonly setup?: Partial<ServerSetup>;
   readonly hooks?: Partial<ReplicaHooks>;
 }
@@ -79,7 +78,7 @@ export class Testbed {
   /** A stopped server with an empty disk, named `s` and its id unless the options have a name. */
   addServer(id: number, options: MachineOptions = {}): SimServer {
     const { world, network, platform } = this;
-    const { lines = [], level, setup, hooks, ...rest } = options;
+    const { lines = [], setup, hooks, ...rest } = options;
     const server = new SimServer(
       { world, network, ...platform },
       {
@@ -94,7 +93,6 @@ export class Testbed {
         hooks: { ...NO_HOOKS, ...hooks },
       },
     );
-    if (level !== undefined) server.level = level;
     return server;
   }
 

@@ -40,7 +40,7 @@ function restart(scenario, title, id, kind, signal = 'SIGTERM') {
 
 const upgrade = (scenario, role, id) => restart(scenario, `upgrade ${role}`, id, 'quoll');
 
-/** A member holds the feature level for five seconds after its start. */
+/** Version 0.11.0 would propose a higher feature level five seconds after its start. */
 const LEVEL_RISES_WITHIN_MS = 7_000;
 
 async function figure(ensemble, id, name) {

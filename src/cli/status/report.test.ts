@@ -4,8 +4,6 @@ import { Quorums } from '../../core/paxos/quorum.ts';
 import { mostUrgent } from '../../server/admin/diagnosis.ts';
 import { healthText } from '../../server/admin/four-letter/health.ts';
 import { ENSEMBLE, STATUS, statusWith } from '../../server/admin/four-letter/words.test-helper.ts';
-import { ensembleFindings } from '../../server/admin/health/ensemble-findings.ts';
-import { featureLevelOf } from '../../server/admin/health/feature-level.ts';
 import { failureTolerance } from '../../server/admin/health/tolerance.ts';
 import { pollEnsemble } from './poll.ts';
 import { reportOf, reportText } from './report.ts';
@@ -166,46 +164,6 @@ it.each([
 it('with unwritable directories, reports that writes go on but no failure is survived', async () => {
   const finding = 'data-directory-unwritable';
   expect(await check(['unwritable', 'unwritable'])).toEqual(['degraded', 0, finding, finding]);
-});
-
-it('names the servers that hold the feature level back', () => {
-  const member = (id: number, allowed: number, current = 3) => ({
-    id,
-    health: { service: {}, featureLevels: { current, allowed, supported: 4 } },
-  });
-  const [older, starting] = [
-    { id: 3, health: { featureLevels: { current: 3, allowed: 3, supported: 3 } } },
-    { id: 4, health: { service: {} } },
-  ];
-  expect(featureLevelOf([member(1, 4), member(2, 3), older, starting])).toEqual({
-    level: 3,
-    heldBy: [
-      { id: 2, cause: 'quoll.maxFeatureLevel' },
-      { id: 3, cause: 'version' },
-    ],
-  });
-  expect(featureLevelOf([member(1, 4, 4), member(2, 3)])).toEqual({ level: 4, heldBy: [] });
-  expect(featureLevelOf([starting])).toBeNull();
-});
-
-it('announces a rise of the feature level, unless a key prevents it', () => {
-  const server = (allowed: number, supported: number) => ({
-    mode: 'follower',
-    health: { service: {}, featureLevels: { current: 4, allowed, supported } },
-  });
-  const [old, upgraded, stopped] = [server(4, 4), server(6, 6), { error: 'refused' }];
-  const noteOf = (...members: object[]) =>
-    [...ensembleFindings({ members, quorum: null })].find(
-      ({ code }) => code === 'feature-level-will-rise',
-    );
-  expect(noteOf(upgraded, old, old)).toMatchObject({
-    severity: 'note',
-    message: expect.stringMatching(/rise to 6 .* quoll.maxFeatureLevel=4$/),
-  });
-  expect(noteOf(upgraded, upgraded, stopped)?.message).toContain('rise to 6');
-  expect(noteOf(upgraded, server(5, 6), old)?.message).toContain('rise to 5');
-  expect(noteOf(upgraded, server(4, 6), old)).toBeUndefined();
-  expect(noteOf(old, old, stopped)).toBeUndefined();
 });
 
 it('falls back to the enabled words', async () => {

@@ -2,7 +2,6 @@ import { addressText, bytesText } from '../../common/base/format.ts';
 import { printable } from '../../common/base/printable.ts';
 import { type Assessment, assess } from '../../server/admin/health/assess.ts';
 import { type EnsemblePoll, shortVersion } from '../../server/admin/health/facts.ts';
-import { type FeatureLevel, featureLevelOf } from '../../server/admin/health/feature-level.ts';
 import { missingReportsText } from '../../server/admin/health/missing-reports.ts';
 import { columns, paint } from '../terminal.ts';
 import { findingsText } from './findings-text.ts';
@@ -43,7 +42,7 @@ export interface StatusReport extends Assessment {
     readonly historyMs: number | null;
     readonly uptimeMs: number | null;
   }[];
-  readonly featureLevel: FeatureLevel | null;
+  readonly featureLevel: { readonly level: number } | null;
   /** Null if no server archives. */
   readonly archive: {
     readonly lagMs: number;
@@ -65,12 +64,13 @@ export function reportOf(poll: EnsemblePoll): StatusReport {
     historyMs: member.health?.historyMs ?? null,
     uptimeMs: member.uptimeMs ?? null,
   }));
+  const levels = poll.members.flatMap(({ health }) => health?.featureLevels?.current ?? []);
   return {
     ...assess(poll),
     incomplete: missingReportsText(poll),
     members,
     archive: archiveOf(poll),
-    featureLevel: featureLevelOf(poll.members),
+    featureLevel: levels.length === 0 ? null : { level: Math.max(...levels) },
   };
 }
 

@@ -56,11 +56,6 @@ export class EnsembleState {
   private ownClusterId: Uint8Array | null = null;
   private ownMembership: Membership | null = null;
   private ownLevel = 1;
-  readonly levelSupported: number;
-
-  constructor(levelSupported: number = LEVEL_SUPPORTED) {
-    this.levelSupported = levelSupported;
-  }
 
   get clusterId(): Uint8Array | null {
     return this.ownClusterId;
@@ -95,10 +90,9 @@ export class EnsembleState {
 
   /** Throws if this version does not support the level. */
   raiseLevel(level: number): void {
-    if (level > this.levelSupported) {
+    if (level > LEVEL_SUPPORTED) {
       throw new FeatureLevelError(
-        `the ensemble uses feature level ${level}, but this version of Quoll supports up to ` +
-          `${this.levelSupported}`,
+        `the ensemble uses feature level ${level}, but this version of Quoll supports up to ${LEVEL_SUPPORTED}`,
       );
     }
     if (level <= this.ownLevel) return;

@@ -33,7 +33,7 @@ export class StateLoader {
 
   constructor(options: StateOptions) {
     this.options = options;
-    this.ensemble = new EnsembleState(options.levelSupported);
+    this.ensemble = new EnsembleState();
     this.tree = new TreeLoader(options);
   }
 

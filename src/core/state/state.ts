@@ -33,10 +33,7 @@ const TWO_32 = 4_294_967_296;
 /** Approximate heap use of one session: its object, password hash and map entry. */
 const SESSION_BYTES = 384;
 
-export interface StateOptions extends TreeOptions {
-  /** The highest feature level to support. Defaults to this version's. */
-  readonly levelSupported?: number | undefined;
-}
+export type StateOptions = TreeOptions;
 
 /** The replicated state: znodes, ACLs, sessions and quotas. See `README.md` for its rules. */
 export class State {
@@ -131,11 +128,6 @@ export class State {
         blocksReads: rest.blocksReads,
       }),
     );
-  }
-
-  /** The highest feature level that this replica supports. */
-  get levelSupported(): number {
-    return this.context.ensemble.levelSupported;
   }
 
   /** False once the next epoch's zxids would exceed 2^53, after about 2 million elections. */
@@ -263,6 +255,6 @@ export function freshContext(options: StateOptions): ApplyContext {
   const acls = new AclTable();
   const lists = { containers: tree.newList(), ttls: tree.newList() };
   plantSystemNodes(tree, acls);
-  const ensemble = new EnsembleState(options.levelSupported);
+  const ensemble = new EnsembleState();
   return new ApplyContext(tree, lists, acls, new SessionTable(), ensemble);
 }

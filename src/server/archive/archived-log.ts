@@ -64,12 +64,12 @@ export class ArchivedLog implements ReplayLog {
   }
 
   async load(candidates: readonly ReplayBase[]): Promise<{ base: ReplayBase; state: State }> {
-    const { secrets, levelSupported } = this.objects.io;
+    const { secrets } = this.objects.io;
     const verifyContent = this.verifiesContent;
     for (const candidate of candidates) {
       const snapshot = this.bases.find(({ file }) => file === candidate.file)?.snapshot ?? null;
       const seed = randomSeedOf(secrets);
-      const options = { seed, verifyContent, keepsSlices: true, levelSupported };
+      const options = { seed, verifyContent, keepsSlices: true };
       if (snapshot === null) return { base: candidate, state: new State(options) };
       try {
         return await this.loadSnapshot(snapshot, new SnapshotLoader(options, secrets));

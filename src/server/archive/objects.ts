@@ -28,8 +28,6 @@ export interface ArchiveIo {
   readonly pause?: Pause | undefined;
   readonly ciphers?: Ciphers | undefined;
   readonly archiveTuning?: ArchiveTuning | undefined;
-  /** For a replay. The simulator pretends to be a later version. */
-  readonly levelSupported?: number | undefined;
   /** Called after each page of a cluster's listing, with the number of names so far. */
   readonly onListed?: ((nameCount: number) => void) | undefined;
 }

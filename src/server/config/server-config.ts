@@ -135,7 +135,7 @@ export interface ServerConfig {
   readonly snapSizeLimitBytes: number;
   /** The size of the change history; 0: none is kept. */
   readonly historyBytes: number;
-  /** This server keeps the feature level from rising above this; null: it does not. */
+  /** `quoll.maxFeatureLevel`; null if it is not set. */
   readonly featureLevelMax: number | null;
   /** Snapshots that purging leaves. */
   readonly snapRetainCount: number;

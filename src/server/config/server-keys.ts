@@ -400,9 +400,9 @@ export interface ServerKeys {
    */
   readonly 'quoll.leaderPriority'?: number;
   /**
-   * The highest feature level that this server lets its ensemble reach. It does not lower a level
-   * that has been reached, and a value below 6 counts as 6. Default: the highest that this version
-   * supports.
+   * The highest feature level that this server lets its ensemble reach. It has no effect in this
+   * version: no level above 6 exists, and a value below 6 counts as 6. Default: the highest that
+   * this version supports.
    */
   readonly 'quoll.maxFeatureLevel'?: number;
   /**

@@ -68,8 +68,6 @@ export interface Timeouts extends ConnectionLimits {
    * transfer keeps the log from being trimmed. A link of 40 kB per second is fast enough.
    */
   readonly fetchIdleMs: number;
-  /** Time for an observer to notice that its member is gone, and to connect to another. */
-  readonly observerReconnectMs: number;
   /** A replaced voter that takes longer than these no longer delays the next replacement. */
   readonly replacedConnectMs: number;
   readonly replacedCatchUpMs: number;
@@ -177,7 +175,6 @@ export function deriveTimeouts(settings: TimingSettings): Timeouts {
     contactMs: Math.max(stretched(3_000), connect.maxMs / 2 + 500),
     leaderUnreachableMs: stretched(3_000),
     fetchIdleMs: Math.min(Math.max(stretched(120_000), initLimitMs), TIMER_MAX_MS),
-    observerReconnectMs: stretched(5_000),
     replacedConnectMs: stretched(5_000),
     replacedCatchUpMs: Math.max(stretched(60_000), initLimitMs),
     diskStallMs: stretched(1_000),

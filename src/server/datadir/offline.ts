@@ -28,8 +28,6 @@ export interface OfflineIo {
   readonly secrets: Secrets;
   readonly pause?: Pause | undefined;
   readonly memory?: ProcessMemory | undefined;
-  /** The simulator pretends to be a later version. */
-  readonly levelSupported?: number | undefined;
   readonly storageSizes?: Pick<
     StorageOptions,
     'segmentBytesFirst' | 'segmentBytesMax' | 'reserveBytes'
@@ -91,13 +89,12 @@ export async function openLog(storage: Storage): Promise<void> {
  */
 export async function replayAll(
   storage: Storage,
-  { clock, secrets, levelSupported }: OfflineIo,
+  { clock, secrets }: OfflineIo,
 ): Promise<{ state: State; end: Anchor; decided: Anchor; hardState: HardState }> {
   const { state, applied, undecided, hardState } = await recover({
     storage,
     clock,
     secrets,
-    levelSupported,
     serverId: STANDALONE_SERVER_ID,
     // The limit is enforced by the server that later loads the data.
     maxTreeBytes: Number.MAX_SAFE_INTEGER,

@@ -49,7 +49,6 @@ export interface RecoverOptions {
   readonly maxTreeBytes: number;
   /** Holds until the log says otherwise. */
   readonly firstConfiguration: Configuration;
-  readonly levelSupported?: number | undefined;
   /** The state that this process has just written as a snapshot, which saves reading it back. */
   readonly written?: State | undefined;
   readonly prepare?: (blank: State) => void;
@@ -67,7 +66,7 @@ export interface RecoverOptions {
 
 /** Builds a state from the newest snapshot and the decided log after it. */
 export async function recover(options: RecoverOptions): Promise<Recovered> {
-  const { storage, clock, secrets, maxTreeBytes, levelSupported } = options;
+  const { storage, clock, secrets, maxTreeBytes } = options;
   const startedMs = clock.monotonicMs();
   // Storage checks every slice, those of snapshots that peers have sent included.
   const treeOptions = {
@@ -75,7 +74,6 @@ export async function recover(options: RecoverOptions): Promise<Recovered> {
     maxBytes: maxTreeBytes,
     verifyContent: false,
     keepsSlices: true,
-    levelSupported,
   };
   const base = await storage.loadSnapshot(async (snapshot) => {
     const anchor = { slot: snapshot.slot, hash: snapshot.hash.slice() };

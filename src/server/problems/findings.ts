@@ -79,15 +79,7 @@ export const FINDINGS = {
   ],
   'limited-checks': [
     'note',
-    'Run "quoll status --data-dir DIR" on a server of version 0.10.0 or later, or pass the super user\'s credentials. Or add hlth and mbrs to 4lw.commands.whitelist, and upgrade servers that do not have them.',
-  ],
-  'feature-level-will-rise': [
-    'note',
-    'To keep a rolling downgrade possible, set quoll.maxFeatureLevel to the current level in every zoo.cfg before you upgrade the last server.',
-  ],
-  'feature-level-held': [
-    'note',
-    'To use the newer features, upgrade these servers, or raise or remove quoll.maxFeatureLevel on them.',
+    'Run "quoll status --data-dir DIR" on a server, or pass the super user\'s credentials. Or add hlth and mbrs to 4lw.commands.whitelist, and upgrade servers that do not have them.',
   ],
   'mixed-versions': ['note', 'Finish the rolling upgrade.'],
 } as const;

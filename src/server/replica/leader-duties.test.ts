@@ -20,8 +20,6 @@ const FIRST_NUMBER = 1_000;
 class Bench {
   readonly clock: SimClock = new SimClock();
   readonly state: State;
-  /** The feature levels of the connected peers. */
-  readonly levels: Map<number, number> = new Map();
   readonly proposals: ProposalQueue = new ProposalQueue(this.clock, 0);
   readonly told: string[] = [];
   readonly paxos = {
@@ -50,12 +48,11 @@ class Bench {
   };
   readonly leadership: LeaderDuties;
 
-  constructor(isAlone = false, levelSupported = 1, isReachable = !isAlone) {
-    this.state = new State({ seed: [1, 2], levelSupported });
+  constructor(isAlone = false, isReachable = !isAlone) {
+    this.state = new State({ seed: [1, 2] });
     this.paxos.status.isAlone = isAlone;
     this.paxos.confirm = () => ++this.paxos.probes;
     this.leadership = new LeaderDuties({
-      levelMax: this.state.levelSupported,
       conversionCommand: null,
       state: this.state,
       paxos: this.paxos,
@@ -64,7 +61,6 @@ class Bench {
       peers: isReachable
         ? {
             ...NO_PEERS,
-            levels: this.levels,
             confirmReport: (to, { number, withheld }) =>
               this.told.push(
                 [`report ${to} ${number}`, ...withheld.map(({ low }) => low)].join(' without '),
@@ -210,7 +206,7 @@ describe('a new leader', () => {
   });
 
   it('adds slack as a sole voter, because observers may report sessions', () => {
-    const bench = new Bench(true, 1, true);
+    const bench = new Bench(true, true);
     bench.session(1);
     bench.lead();
     expect(bench.pass(5_000)).toEqual([]);
@@ -530,31 +526,5 @@ describe('an answer from the leader', () => {
     bench.report(3, 4, []);
     bench.leadership.stop();
     expect(bench.confirm()).toEqual([]);
-  });
-});
-
-describe('a new feature level', () => {
-  it('is proposed once all voters and all connected peers support it', () => {
-    const bench = new Bench(false, 2);
-    const levelAfter = (...levels: [id: number, level: number][]): number => {
-      bench.levels.clear();
-      for (const [id, level] of levels) bench.levels.set(id, level);
-      bench.leadership.sweep();
-      bench.decide();
-      return bench.state.level;
-    };
-    expect(levelAfter([2, 2])).toBe(1);
-    expect(levelAfter([2, 2], [3, 1])).toBe(1);
-    expect(levelAfter([2, 2], [3, 2], [4, 1])).toBe(1);
-    expect(levelAfter([2, 3], [3, 2])).toBe(2);
-  });
-
-  it('is not proposed if it is already active', () => {
-    const bench = new Bench(false, 2);
-    for (const id of [2, 3]) bench.levels.set(id, 2);
-    bench.leadership.sweep();
-    expect(bench.decide()).toHaveLength(1);
-    bench.leadership.sweep();
-    expect(bench.decide()).toEqual([]);
   });
 });

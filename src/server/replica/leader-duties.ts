@@ -39,7 +39,7 @@ const AGES_PER_COMMAND = 512;
 const EXPIRE_COST = 40;
 const PENDING_BYTES_MAX = 262_144;
 
-/** The leader's duties: session expiry, read indexes and feature level upgrades. */
+/** The leader's duties: session expiry, read indexes and the genesis of a converted log. */
 export class LeaderDuties {
   private readonly tracker: SessionTracker;
   private readonly state: State;
@@ -48,7 +48,6 @@ export class LeaderDuties {
   private readonly clock: Clock;
   private readonly peers: PeerPort;
   private readonly serverId: number;
-  private readonly levelMax: number;
   private readonly conversionCommand: Uint8Array | null;
   private readonly reports: LeaseConfirmationQueue;
   /** The read index requests that wait for a quorum to confirm the leadership. */
@@ -75,7 +74,6 @@ export class LeaderDuties {
     peers: PeerPort;
     sweepEveryMs: number;
     serverId: number;
-    levelMax: number;
     /** Differs between instances, as for the outbox, so that earlier marks are ignored. */
     firstNumber: number;
     /** The genesis command that turns a standalone server into an ensemble, if not yet logged. */
@@ -87,7 +85,6 @@ export class LeaderDuties {
     this.clock = options.clock;
     this.peers = options.peers;
     this.serverId = options.serverId;
-    this.levelMax = options.levelMax;
     this.conversionCommand = options.conversionCommand;
     this.reports = new LeaseConfirmationQueue(options.paxos, options.peers, options.serverId);
     this.expiries = new SlicedWorkQueue(slicesOf(options.clock));
@@ -223,7 +220,7 @@ export class LeaderDuties {
   }
 
   /**
-   * Proposes to expire silent sessions, and any feature level upgrade that is due.
+   * Proposes to expire silent sessions, and the genesis if it is due.
    *
    * `stalledMs` is how long this process did not run since the last sweep.
    *
@@ -240,8 +237,8 @@ export class LeaderDuties {
     this.sweptSlot = decidedSlot;
     this.proposeAges(ages);
     this.expireSilent(silent, onEnding);
-    // These proposals repeat until they are decided, so skip them while the log is stuck.
-    if (!isStuck) this.upgradeLog();
+    // This proposal repeats until it is decided, so skip it while the log is stuck.
+    if (!isStuck) this.proposeGenesis();
   }
 
   private expireSilent(
@@ -268,34 +265,11 @@ export class LeaderDuties {
     return true;
   }
 
-  /** Proposes genesis and the next feature level if due. */
-  upgradeLog(): void {
-    this.raiseLevel();
-    this.found();
-  }
-
   /** Adds the membership to a log that began standalone, because joining servers read it there. */
-  private found(): void {
+  proposeGenesis(): void {
     const { conversionCommand, state, proposals } = this;
     if (conversionCommand === null || state.membership !== null) return;
     proposals.begin(CommandKind.genesis, 0, 0, 0).raw(conversionCommand);
-    proposals.end();
-  }
-
-  /**
-   * Raises the feature level at one slot, once all voters and all other connected replicas support
-   * it. An absent replica that does not support it stops at that slot instead of diverging.
-   */
-  private raiseLevel(): void {
-    const { state, peers, serverId, proposals, levelMax } = this;
-    if (levelMax <= state.level) return;
-    const levels = new Map(peers.levels).set(serverId, peers.ownLevel ?? levelMax);
-    const { voters } = this.paxos.status.configuration.quorums;
-    const level = Math.min(...levels.values());
-    if (level <= state.level || voters.some(({ id }) => !levels.has(id))) return;
-    const writer = proposals.begin(CommandKind.openEpoch, 0, 0, 0);
-    writer.i32(0);
-    writer.i32(level);
     proposals.end();
   }
 

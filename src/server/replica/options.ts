@@ -17,8 +17,6 @@ export interface ReplicaOptions {
   /** True for a dynamic observer. */
   readonly isDynamic: boolean;
   readonly state: State;
-  /** This replica keeps the feature level from rising above this. */
-  readonly levelMax: number;
   readonly paxos: Paxos;
   readonly store: DurableStore;
   /** False while the disk is full. */

@@ -10,10 +10,6 @@ import type { Chunk } from './pipeline/outbox.ts';
  * while its leader is deposed and re-elected must not overtake earlier chunks.
  */
 export interface PeerPort {
-  /** The feature level that each connected replica supports; absent if there are no peers. */
-  readonly levels?: ReadonlyMap<number, number>;
-  /** The level that this replica and its dynamic observers can follow. */
-  readonly ownLevel?: number;
   send(to: number, message: Message): void;
   /** False if commands for `to` must wait; a later turn is then scheduled. Absent means true. */
   takesCommands?(to: number): boolean;

@@ -12,7 +12,6 @@ export function testReplica(
   return new Replica({
     isDynamic: false,
     peers: NO_PEERS,
-    levelMax: options.state.levelSupported,
     turn: new EventLoopTurn(options.clock),
     firstNumber: 0,
     messageNumberBase: 0,

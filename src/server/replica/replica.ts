@@ -53,8 +53,6 @@ const WRITES_BYTES_MAX = 33_554_432;
  */
 export class Replica {
   readonly state: State;
-  /** The highest feature level that this replica would raise the log to. */
-  readonly levelMax: number;
   readonly paxos: Paxos;
   readonly watches: WatchManager;
   readonly turn: EventLoopTurn;
@@ -125,7 +123,6 @@ export class Replica {
       onFatal,
       onDispute: options.onDispute,
     });
-    this.levelMax = options.levelMax;
     this.leadership = this.createLeaderDuties();
     const onDue = (): void => this.turn.wake();
     this.groupCommit = new GroupCommit({ clock, proposals: this.proposals, onDue });
@@ -156,7 +153,6 @@ export class Replica {
     const { serverId, peers, firstNumber, tickTimeMs, conversionCommand } = this.options;
     return new LeaderDuties({
       serverId,
-      levelMax: this.levelMax,
       state: this.state,
       paxos: this.paxos,
       clock: this.clock,
@@ -474,10 +470,10 @@ export class Replica {
     return this.leadership.expire(high, low) ? 'proposed' : 'noSession';
   }
 
-  /** See `LeaderDuties.upgradeLog`. */
-  upgradeLog(): void {
+  /** See `LeaderDuties.proposeGenesis`. */
+  proposeGenesis(): void {
     if (!this.leader.tracksSessions || this.digests.isDisputed) return;
-    this.leadership.upgradeLog();
+    this.leadership.proposeGenesis();
     this.turn.wake();
   }
 

@@ -122,8 +122,6 @@ export interface TestSettings {
   readonly onPaxos?: (paxos: Paxos) => void;
   /** Probes and requests to peers count from here. It simulates a long uptime. */
   readonly messageNumberBase?: number;
-  /** The highest feature level that this server supports; absent: this version's highest. */
-  readonly levelSupported?: number;
   /** Initializes an empty state. It must be the same on all replicas. */
   readonly prepare?: (blank: State) => void;
 }

@@ -6,7 +6,6 @@ import { type LogPoint, pointOf, samePoint } from '../../server/archive/names.ts
 import { type ArchiveIo, ArchiveObjects, NO_ENCRYPTION } from '../../server/archive/objects.ts';
 import { verifyHistory } from '../../server/archive/verify.ts';
 import type { DecidedLog } from '../decided.ts';
-import { LEVEL_NEXT } from '../server.ts';
 import { Bucket, type StoreFault } from './bucket.ts';
 import { SMALL_TUNING } from './tuning.ts';
 
@@ -24,7 +23,7 @@ export class SimArchive {
 
   constructor(world: SimWorld, io: ArchiveIo) {
     this.world = world;
-    this.io = { ...io, archiveTuning: SMALL_TUNING, levelSupported: LEVEL_NEXT };
+    this.io = { ...io, archiveTuning: SMALL_TUNING };
     this.bucket = new Bucket(world);
     this.unrelated = new Bucket(world);
   }

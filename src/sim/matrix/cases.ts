@@ -24,12 +24,10 @@ export interface MatrixCase {
   readonly volumes: readonly VolumeKind[];
   /** `serving`: only the servers that get another volume restart. `together`: all start. */
   readonly start: 'serving' | 'together';
-  /** `mixed`: only server 1 lacks the next feature level. `held`: the key holds it back. */
-  readonly versions: 'current' | 'mixed' | 'held';
 }
 
-export function nameOf({ volumes, start, versions }: MatrixCase): string {
-  return `${volumes.join(' ')}, ${start}, ${versions}`;
+export function nameOf({ volumes, start }: MatrixCase): string {
+  return `${volumes.join(' ')}, ${start}`;
 }
 
 export function wrongCount({ volumes }: MatrixCase): number {
@@ -43,20 +41,11 @@ function assignments(voters: number): VolumeKind[][] {
   return all;
 }
 
-function casesOf(voters: number, versions: MatrixCase['versions']): MatrixCase[] {
+function casesOf(voters: number): MatrixCase[] {
   return assignments(voters).flatMap((volumes) =>
-    (['serving', 'together'] as const).map((start) => ({ volumes, start, versions })),
+    (['serving', 'together'] as const).map((start) => ({ volumes, start })),
   );
 }
 
-/** True if all wrong volumes are of one kind. */
-function isUniform({ volumes }: MatrixCase): boolean {
-  return new Set(volumes.filter((kind) => kind !== 'own')).size <= 1;
-}
-
-/** Every assignment for one to three voters, and the uniform ones also during an upgrade. */
-export const MATRIX: readonly MatrixCase[] = [1, 2, 3].flatMap((voters) => [
-  ...casesOf(voters, 'current'),
-  ...casesOf(voters, 'mixed').filter(isUniform),
-  ...casesOf(voters, 'held').filter(isUniform),
-]);
+/** Every assignment for one to three voters. */
+export const MATRIX: readonly MatrixCase[] = [1, 2, 3].flatMap(casesOf);

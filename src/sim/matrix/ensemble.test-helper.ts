@@ -2,11 +2,10 @@ import type { Prng } from '../../common/base/prng.ts';
 import { SimDisk } from '../../common/io/memory/disk.ts';
 import type { SimHost } from '../../common/io/memory/network.ts';
 import type { SimWorld } from '../../common/io/memory/world.ts';
-import { LEVEL_SUPPORTED } from '../../core/state/ensemble.ts';
 import { rescue } from '../../server/datadir/rescue.ts';
 import type { ServiceState } from '../../server/port/service/state.ts';
 import { CLIENT_PORT, serverLinesFor } from '../config.ts';
-import { LEVEL_NEXT, type SimServer } from '../server.ts';
+import type { SimServer } from '../server.ts';
 import { placeAtSites, type SiteLayout } from '../sites.ts';
 import { PLATFORM, realClient } from '../testbed.test-helper.ts';
 import { Testbed } from '../testbed.ts';
@@ -38,13 +37,11 @@ export class MatrixEnsemble extends Testbed {
   private readonly clientHost: SimHost;
   private readonly machines: Machine[];
   private readonly lines: readonly string[];
-  private readonly versions: MatrixCase['versions'];
   private attemptMs = ATTEMPT_MS;
 
   /** The hosts are named `prefix` and a number. */
-  constructor(world: SimWorld, { volumes, versions }: MatrixCase, prefix: string) {
+  constructor(world: SimWorld, { volumes }: MatrixCase, prefix: string) {
     super(PLATFORM, { world });
-    this.versions = versions;
     this.addresses = volumes.map((_, index) => index + 1);
     this.machines = this.addresses.map((address) => {
       const host = this.network.addHost(`${prefix}${address}`);
@@ -55,7 +52,6 @@ export class MatrixEnsemble extends Testbed {
       'gossip.enabled=false',
       'standaloneEnabled=false',
       ...serverLinesFor({ size: volumes.length, prefix }),
-      ...(versions === 'held' ? [`quoll.maxFeatureLevel=${LEVEL_SUPPORTED}`] : []),
     ];
   }
 
@@ -73,12 +69,10 @@ export class MatrixEnsemble extends Testbed {
   start(address: number, volume: SimDisk = new SimDisk(), id: number = address): void {
     const machine = this.machine(address);
     this.stop(address);
-    const isUpgraded = this.versions === 'held' || (this.versions === 'mixed' && address !== 1);
     const server = this.addServer(id, {
       name: machine.host.name,
       host: machine.host,
       lines: this.lines,
-      level: isUpgraded ? LEVEL_NEXT : LEVEL_SUPPORTED,
       onExit: (_, error) => {
         machine.error = String(error);
         this.world.schedule(RESTART_US, () => {

@@ -95,14 +95,3 @@ it('a voter that loses its log and snapshots keeps its saved configuration', asy
   expect([...new Set(saved)]).toEqual([cluster.decided.settledConfiguration?.id]);
   expect(scene.slots).toEqual([1, 2, 3].map(() => cluster.decided.lastSlot));
 });
-
-// The simulator uses this to excuse a server that missed a feature level while it had no vote.
-it('the decided log remembers that a voter was once an observer', async () => {
-  const scene = new ReconfigTestbed();
-  await scene.world.run(WHILE_US);
-  expect(await scene.becomes('observer')).toBe(Err.ok);
-  expect(await scene.becomes('participant')).toBe(Err.ok);
-  const { decided } = scene.cluster;
-  expect(decided.votes(3)).toBe(true);
-  expect([1, 2, 3].map((id) => decided.hasAlwaysVoted(id))).toEqual([true, true, false]);
-});

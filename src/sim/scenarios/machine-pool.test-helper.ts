@@ -1,6 +1,5 @@
 import { SimProcess } from '../../common/io/memory/process.ts';
 import { Err, Op } from '../../common/protocol/constants.ts';
-import { LEVEL_SUPPORTED } from '../../core/state/ensemble.ts';
 import type { State } from '../../core/state/state.ts';
 import type { ProcessStatus } from '../../server/admin/process-status.ts';
 import { serverLinesIn } from '../../server/config/server-lines.ts';
@@ -16,8 +15,6 @@ const SIZES = { retainBytes: 1_024, chunkBytes: 4_096 };
 
 /** Machines whose servers can be restarted with another id or other lines. */
 export class MachinePool extends Testbed {
-  /** The feature level of servers started from now on. */
-  level: number = LEVEL_SUPPORTED;
   private readonly states = new Map<number, State>();
   /** The elected leaders, in order. */
   readonly leaders: number[] = [];
@@ -39,7 +36,6 @@ export class MachinePool extends Testbed {
     const server = this.addServer(id, {
       name: `s${machine}`,
       lines,
-      level: this.level,
       setup: {
         messageSizes: SIZES,
         prepare: (state) => void this.states.set(machine, state),

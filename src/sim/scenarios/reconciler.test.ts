@@ -1,7 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { Err } from '../../common/protocol/constants.ts';
 import { LEVEL_SUPPORTED } from '../../core/state/ensemble.ts';
-import { LEVEL_NEXT } from '../server.ts';
 import { MachinePool } from './machine-pool.test-helper.ts';
 
 const ONE = [1];
@@ -248,43 +247,6 @@ describe('edited server lines', () => {
   });
 });
 
-it.each([
-  [1, 1_500_000],
-  [2, 1_500_000],
-  [3, 0],
-])('the feature level waits for an old observer that joined server %i', async (through, gapUs) => {
-  const insecure = 'gossip.insecure=true';
-  const scene = await ensemble(THREE, [insecure]);
-  await scene.electedMeanwhile();
-  const join = files([], `gossip.join=s${through}:2888`, insecure);
-  scene.start(4, join);
-  await scene.follow(...THREE, 4);
-  scene.level = LEVEL_NEXT;
-  for (const id of [...THREE, ...THREE]) {
-    scene.start(id, files(THREE, insecure));
-    await scene.world.run(gapUs);
-  }
-  await scene.world.run(12_000_000);
-  expect([scene.featureLevel(1), scene.isServing(4)]).toEqual([LEVEL_SUPPORTED, true]);
-  expect(count(scene, 'holds back the feature level')).toBeGreaterThan(0);
-  scene.start(4, join);
-  await scene.until(() => scene.featureLevel(4) === LEVEL_NEXT);
-});
-
-it.each(THREE)('quoll.maxFeatureLevel on voter %i alone holds the level back', async (holder) => {
-  const scene = await ensemble(THREE);
-  await scene.electedMeanwhile();
-  scene.level = LEVEL_NEXT;
-  await roll(scene, [holder], files(THREE, `quoll.maxFeatureLevel=${LEVEL_SUPPORTED}`));
-  const others = THREE.filter((id) => id !== holder);
-  await roll(scene, [...others, ...others], files(THREE));
-  await scene.world.run(12_000_000);
-  expect(THREE.map((id) => scene.featureLevel(id))).toEqual(THREE.map(() => LEVEL_SUPPORTED));
-  scene.start(holder, files(THREE));
-  await scene.until(() => THREE.every((id) => scene.featureLevel(id) === LEVEL_NEXT));
-  expect(count(scene, 'feature level raised')).toBe(3);
-});
-
 it.each([0, 3])('quoll.maxFeatureLevel=%i warns, and stops no server', async (level) => {
   const scene = await ensemble(THREE, [`quoll.maxFeatureLevel=${level}`]);
   await scene.until(() => THREE.every((id) => scene.isServing(id)));
@@ -292,14 +254,11 @@ it.each([0, 3])('quoll.maxFeatureLevel=%i warns, and stops no server', async (le
   expect(count(scene, 'already above quoll.maxFeatureLevel')).toBe(3);
 });
 
-it('a restart loop during an upgrade delays the rise, but no replacement', async () => {
+it('a restart loop delays no replacement', async () => {
   const scene = await ensemble(FIVE);
-  scene.level = LEVEL_NEXT;
-  await roll(scene, FIVE, files(FIVE));
   scene.wipe(1);
   await roll(scene, [1, 5, 5, 5, 5, 5, 5], files(FIVE));
-  expect([scene.featureLevel(2), count(scene, ADMITTING)]).toEqual([LEVEL_SUPPORTED, 1]);
-  await scene.until(() => FIVE.every((id) => scene.featureLevel(id) === LEVEL_NEXT));
+  expect(count(scene, ADMITTING)).toBe(1);
 });
 
 describe('reconfig', () => {

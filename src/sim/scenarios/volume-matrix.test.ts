@@ -19,7 +19,7 @@ function chosen(): readonly MatrixCase[] {
   if (pattern !== undefined) return MATRIX.filter((one) => new RegExp(pattern).test(nameOf(one)));
   const hasOneWrong = (one: MatrixCase) => one.volumes.length === 3 && wrongCount(one) === 1;
   const others = MATRIX.filter((one) => !hasOneWrong(one));
-  return [...sample(MATRIX.filter(hasOneWrong), sampleOf(120)), ...sample(others, sampleOf(180))];
+  return [...sample(MATRIX.filter(hasOneWrong), sampleOf(60)), ...sample(others, sampleOf(180))];
 }
 
 it.each(chosen().map((one) => [nameOf(one), one] as const))('%s', (_, matrixCase) =>

@@ -1,4 +1,5 @@
 import { hexOf } from '../../../common/base/bytes.ts';
+import { LEVEL_SUPPORTED } from '../../../core/state/ensemble.ts';
 import type { ArchiveHealth, HealthReport } from '../health/report.ts';
 import type { ProcessStatus } from '../process-status.ts';
 import { knownMode } from '../status.ts';
@@ -22,8 +23,8 @@ export function healthReportOf(status: ProcessStatus): HealthReport {
       ensembleId: hexOf(instance.storage.identity.clusterId.subarray(0, 4)),
       featureLevels: {
         current: instance.replica.state.level,
-        allowed: instance.replica.levelMax,
-        supported: instance.replica.state.levelSupported,
+        allowed: LEVEL_SUPPORTED,
+        supported: LEVEL_SUPPORTED,
       },
     }),
     enforcesQuota: config.enforceQuota,

@@ -7,7 +7,6 @@ import {
   REJECTED,
   shortVersion,
 } from './facts.ts';
-import { comingFeatureLevel, featureLevelOf } from './feature-level.ts';
 import { finding, type HealthFinding, isReplicated, reasonFinding } from './finding.ts';
 
 /** What only a comparison of the servers shows, and the reasons that all of them share. */
@@ -36,23 +35,6 @@ export function* ensembleFindings({ members, quorum }: EnsemblePoll): Generator<
     yield reasonFinding(null, reason);
   if (new Set(members.flatMap(({ health }) => health?.archive?.restoresAtBootstrap ?? [])).size > 1)
     yield finding('archive-settings-differ', 'only some servers have restoreAtBootstrap');
-  const { level, heldBy = [] } = featureLevelOf(members) ?? {};
-  const coming = comingFeatureLevel(members);
-  if (coming !== null) {
-    yield finding(
-      'feature-level-will-rise',
-      `the feature level will rise to ${coming} when all servers run the new version, unless one has quoll.maxFeatureLevel=${level}`,
-    );
-  }
-  if (heldBy.length > 0) {
-    const names = heldBy.map(
-      ({ id, cause }) => `${id === null ? 'a server' : `server ${id}`} (${cause})`,
-    );
-    yield finding(
-      'feature-level-held',
-      `the feature level is held at ${level} by ${names.join(', ')}`,
-    );
-  }
   const versions = new Set(members.flatMap((member) => shortVersion(member) ?? []));
   if (versions.size > 1)
     yield finding('mixed-versions', `versions differ: ${[...versions].join(', ')}`);

@@ -6,7 +6,7 @@ import type { FollowerStatus, ServerMode } from '../status.ts';
 interface FeatureLevels {
   /** The level of the ensemble, as far as this server has applied. */
   readonly current: number;
-  /** The highest that this server allows, after `quoll.maxFeatureLevel`. */
+  /** The highest that this server allows. The commands of version 0.11.0 read this and the next. */
   readonly allowed: number;
   /** The highest that its version has. */
   readonly supported: number;

@@ -1,5 +1,6 @@
 import { Histogram } from '../../../common/base/summary.ts';
 import { Event } from '../../../common/protocol/constants.ts';
+import { LEVEL_SUPPORTED } from '../../../core/state/ensemble.ts';
 import type { ServerContext } from '../../port/context.ts';
 import type { ProcessStatus } from '../process-status.ts';
 import { emitArchive } from './archive.ts';
@@ -154,8 +155,8 @@ function emitOwn(status: ProcessStatus, context: ServerContext, sink: MetricsSin
   if (loopDelay !== null) sink.gauge('quoll_loop_delay_max_us', loopDelay.maxUs);
   sink.gauge('quoll_sequence_counter_max', status.sequenceCounter());
   sink.gauge('quoll_feature_level', state.level);
-  sink.gauge('quoll_feature_level_max', replica.levelMax);
-  sink.gauge('quoll_feature_level_supported', state.levelSupported);
+  sink.gauge('quoll_feature_level_max', LEVEL_SUPPORTED);
+  sink.gauge('quoll_feature_level_supported', LEVEL_SUPPORTED);
   sink.gauge('quoll_tree_bytes', state.tree.bytesUsed);
   sink.gauge('quoll_log_bytes_since_snapshot', storage.logBytes());
   sink.gauge('quoll_snapshot_count', storage.snapshotCount());

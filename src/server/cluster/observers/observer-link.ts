@@ -42,7 +42,6 @@ interface Pending {
 export class ObserverLink implements FrameHandler, RelayedObserver {
   readonly origin: number;
   readonly identity: Uint8Array;
-  readonly level: number;
   readonly address: string;
   private readonly options: ObserverLinkOptions;
   /** The last slot that the observer has or was sent. Null while no entries are being sent. */
@@ -62,7 +61,6 @@ export class ObserverLink implements FrameHandler, RelayedObserver {
     this.options = options;
     this.origin = options.hello.serverId;
     this.identity = options.hello.identity;
-    this.level = options.hello.level;
     this.address = options.frames.stream.remoteAddress;
     options.frames.onOutputDrained = () => this.push();
   }

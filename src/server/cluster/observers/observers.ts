@@ -9,8 +9,6 @@ import type { Replica } from '../../replica/replica.ts';
 import { type FrameHandler, type FrameStream, FrameType } from '../transport/frames.ts';
 import { type Greeting, Purpose } from '../transport/hello.ts';
 import type { PeerIo, PeerListener } from '../transport/listener.ts';
-import { announcePackedReports } from '../transport/session-frames.ts';
-import { FeatureLevelLimit } from './level-limit.ts';
 import { ObserverLink } from './observer-link.ts';
 import { ObserverLogTail } from './tail.ts';
 
@@ -46,7 +44,6 @@ export interface ObserverMasterOptions {
 
 /** A member's side of the dynamic observers that are connected to it. */
 export class ObserverMaster {
-  readonly levelLimit: FeatureLevelLimit;
   private readonly options: ObserverMasterOptions;
   private readonly links = new Map<number, ObserverLink>();
   private readonly writes = new Map<number, ObserverWrite>();
@@ -59,7 +56,6 @@ export class ObserverMaster {
 
   constructor(options: ObserverMasterOptions) {
     this.options = options;
-    this.levelLimit = new FeatureLevelLimit(options.io);
     this.tail = new ObserverLogTail(options.applied);
   }
 
@@ -78,9 +74,7 @@ export class ObserverMaster {
   }
 
   start(replica: Replica): void {
-    const { listener, clock, applied } = this.options;
-    // After a restart, this server's observers may not have reconnected anywhere yet.
-    if (applied.slot > 0) this.levelLimit.limitTo(replica.state.level);
+    const { listener, clock } = this.options;
     listener.serve(Purpose.observing, (hello, frames) => this.accept(replica, hello, frames));
     this.stopChecks = startTask(clock, 'observerKeepalives', (stalledMs) =>
       this.check(replica, stalledMs > 0),
@@ -106,7 +100,7 @@ export class ObserverMaster {
 
   private accept(replica: Replica, hello: Greeting, frames: FrameStream): FrameHandler | string {
     const { identity, io } = this.options;
-    const reason = this.refuse(hello, replica.state.level);
+    const reason = this.refuse(hello);
     if (reason !== null) return reason;
     const origin = hello.serverId;
     this.links.get(origin)?.close();
@@ -126,10 +120,8 @@ export class ObserverMaster {
       onClosed: () => this.links.delete(origin),
     });
     this.links.set(origin, link);
-    this.limitLevel(replica, link);
     frames.begin(FrameType.welcome).raw(identity);
     frames.end();
-    announcePackedReports(frames);
     link.open();
     return link;
   }
@@ -139,9 +131,7 @@ export class ObserverMaster {
    * connect here. A process replaces its own link, since an outage during a survey leaves one at
    * every voter. Another must wait until that times out: it could run a copy of the data directory.
    */
-  private refuse(hello: Greeting, level: number): string | null {
-    if (hello.level < level)
-      return 'observer runs an older version than the ensemble requires; upgrade it';
+  private refuse(hello: Greeting): string | null {
     if (this.unavailableReason !== null) return this.unavailableReason;
     const present = this.links.get(hello.serverId);
     if (present === undefined) {
@@ -161,14 +151,9 @@ export class ObserverMaster {
     for (const { serverId, reportedAtMs } of this.writes.values())
       if (nowMs - reportedAtMs > LATER_WRITE_KEPT_MS) this.writes.delete(serverId);
     for (const link of [...this.links.values()]) {
-      this.limitLevel(replica, link);
       if (this.unavailableReason !== null) link.close();
       else link.check(nowMs, wasStalled);
     }
-  }
-
-  private limitLevel({ state }: Replica, { level, address }: ObserverLink): void {
-    if (level < state.levelSupported) this.levelLimit.limitForObserver(level, address);
   }
 
   private refusalReason({ heldUpMs, paxos, isLagging, areWritesBlocked }: Replica): string | null {

@@ -46,7 +46,8 @@ export class TestVoter {
   readonly chunks: string[] = [];
   readonly observers: ObserverMaster;
   readonly state: unknown = {
-    level: 1,
+    level: 6,
+    release: 0,
     zxid: 3 * 2 ** 32,
     sessions: { get: (high: number) => (high === 1 ? {} : undefined) },
   };

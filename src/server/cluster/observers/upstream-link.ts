@@ -84,7 +84,7 @@ export class UpstreamLink implements FrameHandler {
     const { serverId: toServerId, addresses } = member;
     const address = addresses[attempt % addresses.length] ?? { host: '', port: 0 };
     const purpose = Purpose.observing;
-    const hello = { ...options.hello, purpose, toServerId, offersPackedReports: true };
+    const hello = { ...options.hello, purpose, toServerId };
     const taken = (frames: FrameStream): FrameHandler => {
       this.frames = frames;
       this.greetedAtMs = io.nowMs();
@@ -155,7 +155,7 @@ export class UpstreamLink implements FrameHandler {
 
   /**
    * Names a write that the member has not decided. It follows a request for no slots, because
-   * members of version 0.10.0 close the link on an unknown type of frame.
+   * that is where members of version 0.11.0 read it.
    */
   reportWrite({ slot, hash }: Anchor): void {
     if (this.frames === null) return;

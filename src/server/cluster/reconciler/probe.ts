@@ -35,7 +35,7 @@ export function serveProbes(
     if (hello.clusterId !== null) onLeader(hello);
     const writer = frames.begin(FrameType.probeReply);
     writer.raw(self.identity);
-    writer.i32(self.peerIo.level ?? LEVEL_SUPPORTED);
+    writer.i32(LEVEL_SUPPORTED);
     writer.bool(clusterId !== null);
     if (clusterId !== null) writer.raw(clusterId);
     writer.raw(self.process);

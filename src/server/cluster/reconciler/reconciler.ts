@@ -86,7 +86,7 @@ export class MembershipReconciler {
     } else {
       this.absentVoterProber.poll([]);
       this.hasAbsentVoter = false;
-      if (canPropose && membership === null) this.upgradeLog();
+      if (canPropose && membership === null) this.proposeGenesis();
     }
     this.recentSlot = paxos.status.decidedSlot;
     this.warnOfMismatch(step);
@@ -118,10 +118,10 @@ export class MembershipReconciler {
   }
 
   /** Repeated until it is applied, but not while the log makes no progress. */
-  private upgradeLog(): void {
+  private proposeGenesis(): void {
     const { replica } = this.options;
     const isMoving = replica.paxos.status.decidedSlot > this.recentSlot;
-    if (isMoving || replica.waitingBytes === 0) replica.upgradeLog();
+    if (isMoving || replica.waitingBytes === 0) replica.proposeGenesis();
   }
 
   private servers(): Map<number, ReconcilerServer> {

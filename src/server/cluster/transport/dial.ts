@@ -71,7 +71,7 @@ export function dial(
     if (isTrusted) opened.trust();
     opened.handler = handler(opened);
     noteFirstAnswer(attempt, opened, handshakes > 0);
-    encodeHello(opened.begin(FrameType.hello), hello, io.level);
+    encodeHello(opened.begin(FrameType.hello), hello);
     opened.end();
     return opened;
   };

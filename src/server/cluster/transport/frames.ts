@@ -55,7 +55,7 @@ export const FrameType = {
   endorsedReport: 34,
   requestEndorsement: 35,
   endorsement: 36,
-  /** Follows the welcome to a member or an observer. Only version 0.10.0 needs it. */
+  /** Follows the welcome to a member or an observer. Version 0.11.0 sends it; it is ignored. */
   packedReports: 37,
   backlog: 38,
   logPin: 39,

@@ -1,3 +1,4 @@
+import { VERSION as BUILD_VERSION } from '../../../common/base/build.ts';
 import { DecodeError, type Reader } from '../../../common/base/reader.ts';
 import type { Writer } from '../../../common/base/writer.ts';
 import {
@@ -53,6 +54,15 @@ const MAGIC = 0x51504552;
 const VERSION = 1;
 const NO_CLUSTER = new Uint8Array(ID_BYTES);
 
+/** A version such as `0.12.0` as a number that is larger for each later release. */
+export function releaseOf(version: string): number {
+  const [major = 0, minor = 0, patch = 0] = version.split(/\D/, 3).map(Number);
+  return major * 1_000_000 + minor * 1_000 + patch;
+}
+
+const OWN_RELEASE = releaseOf(BUILD_VERSION);
+const UNNAMED_RELEASE = releaseOf('0.11.0');
+
 /** The first frame on every connection between replicas. */
 export interface Hello {
   readonly purpose: number;
@@ -69,15 +79,11 @@ export interface Hello {
   readonly serverLines?: Uint8Array | undefined;
   /**
    * The id of the sender's process. Random at each start, so it tells copies of one replica apart.
-   * Most questions name none. The flags that follow need it.
+   * Most questions name none. The flags that follow need it, and so does the release.
    */
   readonly process?: Uint8Array | undefined;
-  /** Only version 0.10.0 reads it: the sender handles session frames on this connection. */
-  readonly offersReturnPath?: boolean;
   /** A fetch may be answered with a snapshot to save bytes. */
   readonly prefersSnapshot?: boolean;
-  /** The sender reads and writes packed reports, and so supports feature level 6. */
-  readonly offersPackedReports?: boolean;
   /** A fetch may be answered with `backlog` frames. One that only compares histories may not. */
   readonly readsBacklog?: boolean;
   /** A fetch takes the log however old it is, and no snapshot. */
@@ -88,8 +94,13 @@ export interface Hello {
 
 /** A received hello. */
 export interface Greeting extends Hello {
-  /** The feature level that the sender's version supports. A member may name a lower limit. */
+  /** The feature level that the sender's version supports. */
   readonly level: number;
+  /**
+   * The sender's release; compare it with `releaseOf`. Version 0.11.0 sends none, and neither does
+   * a hello that names no process. Both count as 0.11.0.
+   */
+  readonly release: number;
 }
 
 /** The hello of a connection for messages, which always names its process. */
@@ -109,11 +120,10 @@ export function namesProcess(hello: Greeting): hello is MemberGreeting {
 
 /**
  * `magic:i32 version:i32 purpose:u8 clusterId:16 serverId:i32 identity:16 toServerId:i32
- * line:ustring level:i32 [serverLines:buffer [process:16 [offersReturnPath:bool
- * [prefersSnapshot:bool [offersPackedReports:bool [readsBacklog:bool [wantsHistory:bool
- * [isUrgent:bool]]]]]]]]`
+ * line:ustring level:i32 [serverLines:buffer [process:16 unused:bool prefersSnapshot:bool
+ * unused:bool readsBacklog:bool wantsHistory:bool isUrgent:bool release:i32]]`
  */
-export function encodeHello(writer: Writer, hello: Hello, level: number = LEVEL_SUPPORTED): void {
+export function encodeHello(writer: Writer, hello: Hello): void {
   writer.i32(MAGIC);
   writer.i32(VERSION);
   writer.u8(hello.purpose);
@@ -122,20 +132,18 @@ export function encodeHello(writer: Writer, hello: Hello, level: number = LEVEL_
   writer.raw(hello.identity);
   writer.i32(hello.toServerId);
   writer.ustring(hello.line);
-  writer.i32(level);
+  writer.i32(LEVEL_SUPPORTED);
   const { serverLines, process } = hello;
   if (serverLines !== undefined || process !== undefined) writer.buffer(serverLines ?? null);
   if (process === undefined) return;
   writer.raw(process);
-  const flags = [
-    hello.offersReturnPath,
-    hello.prefersSnapshot,
-    hello.offersPackedReports,
-    hello.readsBacklog,
-    hello.wantsHistory,
-    hello.isUrgent,
-  ];
-  for (const flag of flags.slice(0, flags.lastIndexOf(true) + 1)) writer.bool(flag === true);
+  writer.bool(false);
+  writer.bool(hello.prefersSnapshot === true);
+  writer.bool(false);
+  writer.bool(hello.readsBacklog === true);
+  writer.bool(hello.wantsHistory === true);
+  writer.bool(hello.isUrgent === true);
+  writer.i32(OWN_RELEASE);
 }
 
 export function decodeHello(reader: Reader): Greeting {
@@ -152,17 +160,26 @@ export function decodeHello(reader: Reader): Greeting {
     identity: decodeId(reader),
     toServerId: reader.i32(),
     line: reader.ustring() ?? '',
-    // Version 0.1.0 sends no level, and must learn why it is refused.
-    level: reader.remaining > 0 ? reader.i32() : 1,
+    level: reader.i32(),
     serverLines: reader.remaining > 0 ? reader.buffer()?.slice() : undefined,
     process: reader.remaining > 0 ? decodeId(reader) : undefined,
-    offersReturnPath: reader.remaining > 0 && reader.bool(),
-    prefersSnapshot: reader.remaining > 0 && reader.bool(),
-    offersPackedReports: reader.remaining > 0 && reader.bool(),
-    readsBacklog: reader.remaining > 0 && reader.bool(),
-    wantsHistory: reader.remaining > 0 && reader.bool(),
-    isUrgent: reader.remaining > 0 && reader.bool(),
+    ...decodeTail(reader),
   };
+}
+
+/** Version 0.11.0 ends its hello after the last flag that is set. */
+function decodeTail(reader: Reader) {
+  const flag = (): boolean => reader.remaining > 0 && reader.bool();
+  const [, prefersSnapshot, , readsBacklog, wantsHistory, isUrgent] = [
+    flag(),
+    flag(),
+    flag(),
+    flag(),
+    flag(),
+    flag(),
+  ];
+  const release = reader.remaining > 0 ? reader.i32() : UNNAMED_RELEASE;
+  return { prefersSnapshot, readsBacklog, wantsHistory, isUrgent, release };
 }
 
 /** A peer whose own line has a wildcard host is dialled at the address it connected from. */

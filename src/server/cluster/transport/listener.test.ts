@@ -53,16 +53,10 @@ async function listening(greeting: Partial<Greeting> = {}, logger: Logger = sile
   const asker = new Held();
   const frames = new FrameStream(asker, io, { onFrame: () => {}, onClose: () => {} });
   const hello = { serverId: 7, identity: new Uint8Array(16), line: '', toServerId: ANY_SERVER };
-  encodeHello(
-    frames.begin(FrameType.hello),
-    {
-      ...hello,
-      purpose: Purpose.joining,
-      clusterId: null,
-      ...greeting,
-    },
-    greeting.level,
-  );
+  const writer = frames.begin(FrameType.hello);
+  encodeHello(writer, { ...hello, purpose: Purpose.joining, clusterId: null, ...greeting });
+  // A hello without server lines and without a process ends with its level.
+  if (greeting.level !== undefined) writer.bytes[writer.at - 1] = greeting.level;
   frames.end();
   clock.settle();
   const [question] = asker.written as [Uint8Array];
@@ -197,21 +191,11 @@ describe('who may call', () => {
   });
 });
 
-describe('a hello below feature level 6', () => {
-  async function answerTo(greeting: Partial<Greeting>): Promise<string> {
-    const { ask } = await listening({ process: new Uint8Array(16), ...greeting });
-    return Buffer.concat(ask().written).toString('latin1');
-  }
-
-  it('is refused with the steps of an upgrade', async () => {
-    expect(await answerTo({ level: 5, offersReturnPath: true })).toMatch(
-      /stop all servers, install/,
-    );
-  });
-
-  it('is accepted from a member of version 0.10.0 that holds the level', async () => {
-    const usual = await answerTo({ level: 6 });
-    expect(usual).not.toMatch(/stop all servers/);
-    expect(await answerTo({ level: 2, offersPackedReports: true })).toBe(usual);
-  });
+it.each([
+  [5, true],
+  [6, false],
+])('a hello of feature level %i is refused as too old: %s', async (level, isRefused) => {
+  const { ask } = await listening({ level });
+  const answer = Buffer.concat(ask().written).toString('latin1');
+  expect(answer.includes('stop all servers, install')).toBe(isRefused);
 });

@@ -64,8 +64,6 @@ export interface PeerIo {
   readonly authFailures?: AuthFailureTracker;
   /** The peers that give this server no data. */
   readonly refusedBy?: RecentRefusals;
-  /** The feature level to report to peers. Defaults to the highest that this version supports. */
-  readonly level?: number | undefined;
 }
 
 /** Refusal during startup. Peers compare this text, so it is part of the wire protocol. */
@@ -82,14 +80,6 @@ export function refuseForeign(hello: Hello, clusterId: Uint8Array): string | nul
 
 const TOO_OLD =
   'the caller runs a release that is too old for a rolling upgrade: stop all servers, install the new version on each, and start them';
-
-/**
- * A member of version 0.10.0 names the level at which its ensemble is held, which may be lower than
- * what it supports. Only versions that have level 6 offer packed reports.
- */
-function canFollowLog({ level, offersPackedReports }: Greeting): boolean {
-  return level >= LEVEL_WRITTEN_MIN || offersPackedReports === true;
-}
 
 /** Logs `NOT_READY` as info, because it is normal while a server starts or stops. */
 export function logRefusal(
@@ -282,7 +272,7 @@ export class PeerListener {
     }
     const denial = this.authorize(hello, stream);
     if (denial !== null) return denial;
-    if (!canFollowLog(hello)) return TOO_OLD;
+    if (hello.level < LEVEL_WRITTEN_MIN) return TOO_OLD;
     if (!this.acceptances.has(hello.purpose)) return NOT_READY;
     const withheld = this.refuseData(hello, stream);
     if (withheld !== null) return withheld;

@@ -1,4 +1,3 @@
-import { LEVEL_SUPPORTED } from '../../../core/state/ensemble.ts';
 import { OutLink, type OutLinkOptions } from './out-link.ts';
 
 /** A link that accepts every welcome, and exchanges nothing but empty keepalives. */
@@ -11,7 +10,6 @@ export function plainLink(
 ): OutLink {
   return new OutLink({
     seenAt: () => [],
-    level: () => LEVEL_SUPPORTED,
     check: () => null,
     beforeOpen: () => null,
     keepalive: () => {},

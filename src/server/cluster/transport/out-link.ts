@@ -30,8 +30,6 @@ export interface OutLinkOptions {
   /** Other addresses at which the peer has been seen. */
   readonly seenAt: () => readonly Peer[];
   readonly hello: Hello;
-  /** The feature level to report, which can change. */
-  readonly level: () => number;
   /** The identity that the peer must have; null accepts any. */
   readonly identity: Uint8Array | null;
   /** Returns the reason if the process that answers is the wrong one. */
@@ -299,8 +297,7 @@ export class OutLink {
   }
 
   private connect(address: Peer, isBrief: boolean): void {
-    const { clock, hello, level } = this.options;
-    const io = { ...this.options.io, level: level() };
+    const { io, clock, hello } = this.options;
     const begin = (frames: FrameStream): FrameHandler => {
       this.dialled = frames;
       this.unanswered = 0;

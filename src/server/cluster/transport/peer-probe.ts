@@ -108,7 +108,7 @@ function sendQuery({ io, address, hello }: PeerProbeOptions, onAnswer: () => voi
     query.abandon = () => frames.destroy();
     // A dynamic observer's credentials do not permit a member's query.
     const purpose = hello.purpose === Purpose.observing ? Purpose.joining : Purpose.probe;
-    encodeHello(frames.begin(FrameType.hello), { ...hello, purpose, clusterId: null }, io.level);
+    encodeHello(frames.begin(FrameType.hello), { ...hello, purpose, clusterId: null });
     frames.end();
     return frames;
   };

@@ -1,6 +1,7 @@
 import type { Socket } from 'node:net';
 import { expect, it, onTestFinished } from 'vitest';
 import { TcpProxy } from '../../../../test/kit/tcp-proxy.test-helper.ts';
+import { VERSION } from '../../../common/base/build.ts';
 import type { Clock } from '../../../common/io/clock.ts';
 import { silentLogger } from '../../../common/io/logger.ts';
 import { SimClock } from '../../../common/io/memory/clock.ts';
@@ -25,7 +26,7 @@ import { dial } from './dial.ts';
 import { EncryptedNetwork } from './encrypted-network.ts';
 import { FrameType } from './frames.ts';
 import type { AdmissionGate } from './gate.ts';
-import { Purpose } from './hello.ts';
+import { Purpose, releaseOf } from './hello.ts';
 import { PeerListener } from './listener.ts';
 import { peerTime } from './peer-timeouts.test-helper.ts';
 import { PeerConnections } from './peers.ts';
@@ -38,7 +39,7 @@ const CONFIRMATION = {
 };
 const BALLOT: Ballot = { round: 2 ** 40, replica: 2 };
 const LAST_REPORT = 77;
-const ACCEPTED = [FrameType.welcome, FrameType.packedReports];
+const ACCEPTED = [FrameType.welcome];
 const OPEN_GATE: AdmissionGate = {
   checkCaller: () => null,
   checkWelcome: () => null,
@@ -132,7 +133,6 @@ async function side(
     onCaller: () => {},
     fetch: () => {},
     serverLines: undefined,
-    levelLimit: () => Number.POSITIVE_INFINITY,
     extraMs: () => 0,
     seenAt: () => [],
     onArchived: () => {},
@@ -361,14 +361,13 @@ it('both ends pack their reports', async () => {
   await poll(() => [one.ears.reports, two.ears.reports]).toEqual([arriving, arriving]);
 });
 
-it('a hello has the offers that version 0.10.0 reads', async () => {
+it('a member knows the release of its caller', async () => {
   const { two } = await pair('no encryption');
-  const offers = { offersReturnPath: true, offersPackedReports: true };
-  expect(two.peers.callerOf(1)).toMatchObject(offers);
+  expect(two.peers.callerOf(1)?.release).toBe(releaseOf(VERSION));
 });
 
 it.each([
-  ['with a process gets the frame that version 0.10.0 awaits', new Uint8Array(16), ACCEPTED],
+  ['with a process is welcomed', new Uint8Array(16), ACCEPTED],
   ['without a process is refused', undefined, [FrameType.refused]],
 ])('a hello %s', async (_, process, expected) => {
   const { peers, listener, io, identity } = await side(2);

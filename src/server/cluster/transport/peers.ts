@@ -8,7 +8,7 @@ import type { Confirmation, SessionReport } from '../../../core/liveness/message
 import type { Ballot } from '../../../core/paxos/ballot.ts';
 import { decodeMessage, encodeMessage, putBallot } from '../../../core/paxos/codec.ts';
 import type { Message } from '../../../core/paxos/messages.ts';
-import { LEVEL_SUPPORTED, LEVEL_WRITTEN_MIN } from '../../../core/state/ensemble.ts';
+import { LEVEL_SUPPORTED } from '../../../core/state/ensemble.ts';
 import type { StateDigest } from '../../replica/digests/digest-votes.ts';
 import type { PeerPort } from '../../replica/peer-port.ts';
 import type { Chunk } from '../../replica/pipeline/outbox.ts';
@@ -20,7 +20,6 @@ import { type Greeting, type Hello, type MemberGreeting, namesProcess, Purpose }
 import type { PeerIo, PeerListener } from './listener.ts';
 import { OutLink } from './out-link.ts';
 import {
-  announcePackedReports,
   receiveSessionFrame,
   sendConfirmation,
   sendEndorsementFrame,
@@ -51,8 +50,6 @@ export interface PeerConnectionsOptions {
   readonly fetch: (from: number) => void;
   /** False while the disk of this replica's log is full. */
   readonly hasDiskSpace: () => boolean;
-  /** The highest feature level that this member's configuration and dynamic observers allow. */
-  readonly levelLimit: () => number;
   /** By how much the election timeout has grown. A link must not time out before it. */
   readonly extraMs: () => number;
   /** Addresses at which a member has been seen, besides its configured ones. */
@@ -64,7 +61,6 @@ export interface PeerConnectionsOptions {
 interface Caller {
   readonly hello: MemberGreeting;
   readonly frames: FrameStream;
-  level: number;
   /** `frames.partialReads` at the last tick. */
   partialReads: number;
 }
@@ -175,18 +171,6 @@ export class PeerConnections implements PeerPort, Connections {
     return this.outgoing.get(id)?.hasTried ?? true;
   }
 
-  /** An upgraded copy must not raise the level above that of the voter itself. */
-  get levels(): ReadonlyMap<number, number> {
-    const counted = [...this.incoming].filter(([id]) => !this.options.gate.isExcluded(id));
-    return new Map(counted.map(([id, { level }]) => [id, level]));
-  }
-
-  get ownLevel(): number {
-    const { io, levelLimit } = this.options;
-    const supported = io.level ?? LEVEL_SUPPORTED;
-    return Math.max(Math.min(supported, levelLimit()), LEVEL_WRITTEN_MIN);
-  }
-
   isConnected(id: number): boolean {
     return this.outgoing.get(id)?.frames != null;
   }
@@ -289,8 +273,10 @@ export class PeerConnections implements PeerPort, Connections {
   }
 
   sendArchived(name: string): void {
-    for (const to of this.levels.keys())
-      this.write(to, FrameType.archived, (writer) => writer.ustring(name));
+    for (const to of this.incoming.keys()) {
+      if (!this.options.gate.isExcluded(to))
+        this.write(to, FrameType.archived, (writer) => writer.ustring(name));
+    }
   }
 
   fetch(from: number): void {
@@ -336,22 +322,19 @@ export class PeerConnections implements PeerPort, Connections {
       line,
       serverLines: this.options.serverLines,
       process,
-      offersReturnPath: true,
-      offersPackedReports: true,
     };
     const link = new OutLink({
       io,
       clock,
       addresses: member.addresses,
       hello,
-      level: () => this.ownLevel,
       identity: member.identity,
       seenAt: () => this.options.seenAt(member),
       check: (welcome) => gate.checkWelcome(id, welcome),
       beforeOpen: (welcome) => gate.beforeSending(id, welcome),
       keepalive: (writer) => {
         writer.bool(this.options.hasDiskSpace());
-        writer.i32(this.ownLevel);
+        writer.i32(LEVEL_SUPPORTED);
         gate.report(writer, id);
       },
       onFrame: (type, payload) => this.receiveReturned(id, type, payload),
@@ -375,7 +358,7 @@ export class PeerConnections implements PeerPort, Connections {
     if (reason !== null) return reason;
     const id = hello.serverId;
     const older = this.incoming.get(id);
-    const caller = { hello, frames, level: hello.level, partialReads: 0 };
+    const caller = { hello, frames, partialReads: 0 };
     this.incoming.set(id, caller);
     // Frames that are still in the older connection must not arrive between the new ones.
     older?.frames.destroy();
@@ -385,7 +368,6 @@ export class PeerConnections implements PeerPort, Connections {
     writer.raw(process);
     gate.welcome(writer, hello);
     frames.end();
-    announcePackedReports(frames);
     onCaller(hello, true);
     this.outgoing.get(id)?.hurry(hello.process);
     this.replica?.inbox.onReturnPathChanged(id);
@@ -429,7 +411,8 @@ export class PeerConnections implements PeerPort, Connections {
     switch (type) {
       case FrameType.alive:
         this.diskSpace.set(from, payload.bool());
-        caller.level = payload.i32();
+        // The sender's feature level, which only version 0.11.0 uses.
+        payload.skip(4);
         if (payload.remaining > 0) gate.onReport(from, payload);
         return;
       case FrameType.message: {

@@ -68,7 +68,7 @@ function plainOpening(io: PeerIo, { serverId, toServerId }: Ids): Opening {
     const handler = { onFrame: () => done(true), onClose: () => done(false) };
     const frames = new FrameStream(stream, io, handler);
     const hello = anonymousHello(Purpose.handshakeCheck, serverId, toServerId);
-    encodeHello(frames.begin(FrameType.hello), hello, io.level);
+    encodeHello(frames.begin(FrameType.hello), hello);
     frames.end();
     return frames;
   };

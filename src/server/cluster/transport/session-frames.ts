@@ -17,12 +17,6 @@ import {
 } from './fields.ts';
 import { type FrameStream, FrameType } from './frames.ts';
 
-/** Call after the welcome. Version 0.10.0 sends plain reports until it gets this frame. */
-export function announcePackedReports(frames: FrameStream): void {
-  frames.begin(FrameType.packedReports);
-  frames.end();
-}
-
 export function sendReport(
   frames: FrameStream,
   type: typeof FrameType.report | typeof FrameType.endorsedReport,

@@ -105,7 +105,7 @@ export const ensemble: KeySection = {
       'quoll.maxFeatureLevel',
       int(0),
       null,
-      'The highest feature level that this server lets its ensemble reach. It does not lower a level that has been reached, and a value below 6 counts as 6.',
+      'The highest feature level that this server lets its ensemble reach. It has no effect in this version: no level above 6 exists, and a value below 6 counts as 6.',
       { property: 'quoll.maxFeatureLevel', defaultNote: 'the highest that this version supports' },
     ),
     honoured(

@@ -39,7 +39,6 @@ export interface ZooKeeperReaderOptions {
   readonly directories: ZooKeeperDirectories;
   readonly maxTreeBytes: number;
   readonly memory?: ProcessMemory | undefined;
-  readonly levelSupported?: number | undefined;
   /** Makes a digest mismatch a warning, as it is in ZooKeeper. */
   readonly ignoreDigest?: boolean;
   readonly dropSessions?: boolean;
@@ -102,14 +101,13 @@ export class ZooKeeperReader {
   private load: Load | null = null;
 
   constructor(options: ZooKeeperReaderOptions) {
-    const { secrets, maxTreeBytes, levelSupported } = options;
+    const { secrets, maxTreeBytes } = options;
     this.options = options;
     this.heap = new HeapLimit(options.memory);
     this.directories = options.directories;
     this.stateOptions = {
       seed: randomSeedOf(secrets),
       maxBytes: maxTreeBytes,
-      ...(levelSupported === undefined ? {} : { levelSupported }),
     };
   }
 

@@ -164,13 +164,7 @@ function decodeTrailerStart(
   const lists = { containers: reader.i32(), ttls: reader.i32() };
   const owners = reader.i32();
   if (reader.remaining < owners * OWNER_BYTES) return null;
-  const context = new ApplyContext(
-    tree,
-    lists,
-    acls,
-    sessions,
-    new EnsembleState(options.levelSupported),
-  );
+  const context = new ApplyContext(tree, lists, acls, sessions, new EnsembleState());
   const builder = new TreeBuilder(options, context);
   builder.isSorted = true;
   for (let count = owners; count > 0; count--) {

@@ -183,19 +183,6 @@ export const STATUS: Entries = {
     causes: 'A rolling upgrade is in progress, or has missed a server.',
     see: ['docs/operating/upgrade.md#rolling-upgrade'],
   },
-  'feature-level-will-rise': {
-    title: 'the upgrade will raise the feature level',
-    clients: UNAFFECTED,
-    causes: 'No upgraded server holds the level.',
-    see: ['docs/reference/restarts.md#feature-levels'],
-  },
-  'feature-level-held': {
-    title: 'servers keep the ensemble from raising its feature level',
-    clients: 'They cannot use the features of the higher levels.',
-    causes: 'The named servers run an older version, or set `quoll.maxFeatureLevel`.',
-    logs: ['an older dynamic observer holds back the feature level'],
-    see: ['docs/reference/restarts.md#feature-levels'],
-  },
 };
 
 export const ELECTIONS: Entries = {

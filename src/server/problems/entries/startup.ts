@@ -190,8 +190,7 @@ export const STARTUP: Entries = {
       'Remove the key. A downgrade to a version without this level needs an export or a backup.',
     ],
     clients: UNAFFECTED,
-    causes:
-      'The key is below 6, or the ensemble had already raised its feature level when the key was set. A feature level is never lowered.',
+    causes: 'The key is below 6, the level that every leader begins with.',
     logs: ['the feature level is already above quoll.maxFeatureLevel'],
     see: ['docs/operating/upgrade.md#downgrade'],
   } satisfies OwnEntry,

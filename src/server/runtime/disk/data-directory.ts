@@ -58,7 +58,7 @@ export class DataDirectory {
 
   async recover(storage: Storage, stopped?: AbortSignal, written?: State): Promise<Recovered> {
     const { config, io, role } = this;
-    const { clock, secrets, logger, hooks, prepare, levelSupported } = io;
+    const { clock, secrets, logger, hooks, prepare } = io;
     const { historyBytes: bytes, dataDir } = config;
     const place = { ...io, dataDir, clusterId: storage.identity.clusterId };
     const recovered = await recover({
@@ -74,7 +74,6 @@ export class DataDirectory {
       isMember: role.isReplicated,
       ...(hooks === undefined ? {} : { hooks }),
       ...(prepare === undefined ? {} : { prepare }),
-      levelSupported,
       firstConfiguration: role.initialConfiguration,
     });
     logRecovery(logger, recovered);

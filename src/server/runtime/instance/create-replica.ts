@@ -2,6 +2,7 @@ import { LogRateLimiter } from '../../../common/io/log-rate-limiter.ts';
 import type { Logger } from '../../../common/io/logger.ts';
 import { type Entry, EntryKind } from '../../../core/paxos/entry.ts';
 import { Paxos } from '../../../core/paxos/paxos.ts';
+import { LEVEL_WRITTEN_MIN } from '../../../core/state/ensemble.ts';
 import type { ServerConfig } from '../../config/server-config.ts';
 import { RESET_INTERVAL_MS } from '../../config/timeouts.ts';
 import type { Recovered } from '../../datadir/recover.ts';
@@ -18,7 +19,6 @@ import type { MemberPeering } from '../roles/member-peering.ts';
 import type { Peering } from '../roles/peering.ts';
 import type { ServerRole } from '../roles/role.ts';
 import { flagsOf } from './command-flags.ts';
-import { featureLevelLogger, featureLevelMax } from './feature-level.ts';
 import { QuotaWarnings } from './quota-warnings.ts';
 
 /**
@@ -57,13 +57,16 @@ export function createReplica(
   const corruptionWarnings = new LogRateLimiter(clock, CORRUPTION_LOG_INTERVAL_MS);
   const { serverId } = role;
   const { timeouts } = config;
-  const levelMax = featureLevelMax(config, state);
-  const logFeatureLevel = featureLevelLogger(config, state, logger);
+  if (config.featureLevelMax !== null && config.featureLevelMax < LEVEL_WRITTEN_MIN) {
+    logger.warn(
+      { featureLevel: LEVEL_WRITTEN_MIN, maxFeatureLevel: config.featureLevelMax },
+      'the feature level is already above quoll.maxFeatureLevel; a rollback needs an export or a backup',
+    );
+  }
   const replica: Replica = new Replica({
     serverId,
     isDynamic: role.isDynamic,
     state,
-    levelMax,
     paxos: createPaxos(inputs, sizes, member),
     taggedBytesMin: sizes.taggedBytesMin,
     watchTuning: io.watchTuning,
@@ -103,7 +106,6 @@ export function createReplica(
     onDecided: (entries) => member?.decided(entries),
     onApplied: (entry) => {
       if (entry.kind === EntryKind.opening) hooks?.onServing?.(storage.identity.clusterId);
-      logFeatureLevel();
       hooks?.onDecided(entry);
       hooks?.onApplied(entry.slot, state.digestHigh, state.digestLow);
       events.onApplied(entry);

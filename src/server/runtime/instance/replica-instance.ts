@@ -33,7 +33,6 @@ import { createControls } from './controls.ts';
 import { createDataGuard } from './create-data-guard.ts';
 import { createReplica, type ReplicaInputs } from './create-replica.ts';
 import { ShutdownDrain } from './drain.ts';
-import { featureLevelMax } from './feature-level.ts';
 import { WriteProgressMonitor } from './progress-monitor.ts';
 import { createQuestions, type InstanceQuestions } from './questions.ts';
 import { startSessionSweep } from './session-sweep.ts';
@@ -458,7 +457,6 @@ export class ReplicaInstance {
       io,
       storage,
       guard: this.guard,
-      levelMax: featureLevelMax(config, recovered.state),
       applied: recovered.applied,
       membership: () => recovered.state.membership,
       restartFromSnapshot: (install) => this.restartFromSnapshot(install),

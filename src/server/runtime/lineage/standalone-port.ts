@@ -14,7 +14,7 @@ import { LineageDriver } from './lineage.ts';
 
 type StandalonePortIo = Platform &
   Pick<StartupResults, 'keyFile' | 'archiveKeys' | 'peerSecurity' | 'guardListeners'> &
-  Pick<TestSettings, 'archiveTuning' | 'storageSizes' | 'levelSupported'>;
+  Pick<TestSettings, 'archiveTuning' | 'storageSizes'>;
 
 export interface StandalonePort {
   readonly lineage: LineageDriver;

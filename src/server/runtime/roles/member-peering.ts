@@ -97,7 +97,6 @@ export class MemberPeering implements Peering {
       fetch: (from) => this.fetcher.start(from),
       extraMs: () => (this.replica?.paxos.status.extraTicks ?? 0) * TICK_MS,
       seenAt: (member) => this.known.seenAt(member),
-      levelLimit: () => Math.min(options.levelMax, this.observers.levelLimit.value),
       hasDiskSpace: () => storage.log.hasDiskSpace,
     });
     this.observers = new ObserverMaster({

@@ -6,14 +6,13 @@ import { PeerTimeouts } from '../../cluster/transport/peer-timeouts.ts';
 import { RecentRefusals } from '../../cluster/transport/refusals.ts';
 import type { Timeouts } from '../../config/timeouts.ts';
 import { EventLoopTurn } from '../../replica/turn.ts';
-import type { Platform, StartupResults, TestSettings } from '../io.ts';
+import type { Platform, StartupResults } from '../io.ts';
 
 type PeerNetworkIo = Pick<
   Platform,
   'clock' | 'network' | 'ciphers' | 'secrets' | 'checksums' | 'logger'
 > &
-  Pick<StartupResults, 'keyFile' | 'peerSecurity' | 'guardListeners'> &
-  Pick<TestSettings, 'levelSupported'>;
+  Pick<StartupResults, 'keyFile' | 'peerSecurity' | 'guardListeners'>;
 
 /** The I/O for peer connections, which are encrypted if the servers share a key. */
 export function createPeerIo(
@@ -21,7 +20,7 @@ export function createPeerIo(
   configured: Timeouts,
   alwaysSecure = false,
 ): PeerIo {
-  const { checksums, logger, clock, levelSupported } = io;
+  const { checksums, logger, clock } = io;
   const nowMs = (): number => clock.monotonicMs();
   const secured = io.peerSecurity?.network(io.network, alwaysSecure) ?? io.network;
   const network = peerNetwork({ ...io, network: io.guardListeners?.(secured) ?? secured }, nowMs);
@@ -37,7 +36,6 @@ export function createPeerIo(
     timeouts,
     authFailures: new AuthFailureTracker(nowMs),
     refusedBy: new RecentRefusals(nowMs),
-    level: levelSupported,
   };
 }
 

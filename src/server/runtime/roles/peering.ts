@@ -18,8 +18,6 @@ export interface PeeringOptions {
   readonly storage: Storage;
   readonly membership: () => Membership | null;
   readonly guard: DataGuard;
-  /** The highest feature level that this server lets the ensemble reach. */
-  readonly levelMax: number;
   /** What has been applied at the start. */
   readonly applied: Anchor;
   /**

@@ -97,8 +97,6 @@ export class StandaloneRole implements ServerRole {
         return { ...HEALTHY, hasLeader: replica.hasLeader };
       },
       start: (drop) => {
-        // Not at the first sweep: a client reads the feature flags only when it connects.
-        replica.upgradeLog();
         if (lineage === null) return;
         let wasRefusing = false;
         stopChecking = startTask(io.clock, 'rivalCheck', () => {

@@ -10,7 +10,7 @@ import { findZooKeeperData } from '../../storage/directory/inventory.ts';
 import { ignoredZooKeeperFiles } from '../../storage/directory/unloaded-data.ts';
 import type { StorageError } from '../../storage/errors.ts';
 import { listIfThere } from '../../storage/files.ts';
-import type { Platform, TestSettings } from '../io.ts';
+import type { Platform } from '../io.ts';
 
 const MIB = 1_048_576;
 const NEARLY_FULL = 0.8;
@@ -23,14 +23,7 @@ export const BACKUP_ADVICE: string =
 
 export function openReader(
   { dataDir, dataLogDir, maxTreeBytes, ignoresDigest }: ServerConfig,
-  {
-    disk,
-    secrets,
-    gunzip,
-    memory,
-    levelSupported,
-  }: Pick<Platform, 'disk' | 'secrets' | 'gunzip' | 'memory'> &
-    Pick<TestSettings, 'levelSupported'>,
+  { disk, secrets, gunzip, memory }: Pick<Platform, 'disk' | 'secrets' | 'gunzip' | 'memory'>,
   onProgress: OnProgress,
 ): ZooKeeperReader {
   const directories = zooKeeperDirectories(dataDir, dataLogDir);
@@ -41,7 +34,6 @@ export function openReader(
     memory,
     directories,
     maxTreeBytes,
-    ...(levelSupported === undefined ? {} : { levelSupported }),
     ignoreDigest: ignoresDigest,
     onProgress,
   });

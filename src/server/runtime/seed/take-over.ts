@@ -23,7 +23,7 @@ import {
 import type { StorageError } from '../../storage/errors.ts';
 import { pathsOf } from '../../storage/files.ts';
 import type { ClientListener } from '../client-listener.ts';
-import type { Platform, StartupResults, TestSettings } from '../io.ts';
+import type { Platform, StartupResults } from '../io.ts';
 import { checkAdminPort } from './admin-port.ts';
 import type { Offer } from './bootstrap.ts';
 import { syncClosedWindow, type TakeOverCancelWindow } from './cancel.ts';
@@ -35,9 +35,7 @@ import { RunningZooKeeperDetector } from './running-zookeeper-detector.ts';
 import { removeStaleStage, TakeOverSnapshotStager } from './stage.ts';
 import { countTree } from './tree-counts.ts';
 
-type TakeOverIo = Platform &
-  Pick<StartupResults, 'security'> &
-  Pick<TestSettings, 'levelSupported'>;
+type TakeOverIo = Platform & Pick<StartupResults, 'security'>;
 
 const PROGRESS_EVERY_MS = 5_000;
 const OUTDATED_BACKUPS = "backups of ZooKeeper's files will contain no writes after the take-over";
