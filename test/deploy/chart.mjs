@@ -1,23 +1,8 @@
 // What the chart renders. test/kubernetes installs it.
 import assert from 'node:assert/strict';
-import { randomUUID } from 'node:crypto';
 import { readFileSync } from 'node:fs';
-import { parse, parseAllDocuments } from 'yaml';
-import { chart, quoll, run, writeJson } from './programs.mjs';
-
-const ofKind = (objects, wanted) => objects.find(({ kind }) => kind === wanted);
-
-function template(values, ...flags) {
-  const file = writeJson(`${randomUUID()}.json`, { image: { repository: 'quoll' }, ...values });
-  return run(['helm', 'template', 'zk', chart, '-n', 'test', '-f', file, ...flags]);
-}
-
-async function render(values, ...flags) {
-  return parseAllDocuments(await template(values, ...flags)).map((document) => {
-    assert.deepEqual(document.errors, []);
-    return document.toJS();
-  });
-}
+import { parse } from 'yaml';
+import { chart, ofKind, quoll, render, run, template, writeJson } from './programs.mjs';
 
 export async function templates() {
   await run(['helm', 'lint', '--strict', chart, '--set', 'image.repository=quoll']);

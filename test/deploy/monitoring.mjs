@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { parse } from 'yaml';
-import { chart, run, writeJson } from './programs.mjs';
+import { chart, ofKind, render, run, writeJson } from './programs.mjs';
 
 export const rulesFile = `${chart}/monitoring/alerts.yaml`;
 export const [{ rules }] = parse(readFileSync(rulesFile, 'utf8')).groups;
@@ -64,7 +64,7 @@ export const causes = {
 
 /** Adds the labels of the scraped server to a name, which may have labels already. */
 function withTarget(name) {
-  const target = 'job="zk",instance="a"}';
+  const target = 'job="zk",namespace="test",instance="a"}';
   return name.endsWith('}') ? `${name.slice(0, -1)},${target}` : `${name}{${target}`;
 }
 
@@ -99,7 +99,8 @@ function spaceThatHistoryTakes() {
 
 /** The series of one job end, while another job stays healthy. */
 function allPodsGone() {
-  const expr = 'count by (job) (ALERTS{alertstate="firing",severity="critical"})';
+  const expr =
+    'count by (job) (ALERTS{alertstate="firing",severity="critical",job=~"gone|healthy"})';
   return {
     interval: '1m',
     input_series: ['up', 'quoll_serving'].flatMap((name) => [
@@ -113,8 +114,16 @@ function allPodsGone() {
   };
 }
 
+/**
+ * Every rule that the chart installs fires, and has the labels by which alerts are routed. The
+ * Prometheus Operator gives a team only the alerts that have the label of its namespace.
+ */
 export async function alerts() {
-  const tests = rules.map(({ alert }) => ({
+  const objects = await render({ monitoring: { podMonitor: true, prometheusRule: true } });
+  const { spec } = ofKind(objects, 'PrometheusRule');
+  const installed = spec.groups.flatMap((group) => group.rules);
+  assert.deepEqual(installed.slice(0, rules.length), rules);
+  const tests = installed.map(({ alert, labels: { severity } }) => ({
     interval: '1m',
     input_series: Object.entries({ quoll_serving: 1, ...causes[alert] }).map(([name, value]) => ({
       series: withTarget(name),
@@ -122,19 +131,15 @@ export async function alerts() {
     })),
     promql_expr_test: [
       {
-        expr: `count(ALERTS{alertname="${alert}",alertstate="firing"})`,
+        expr: `count by (namespace, severity) (ALERTS{alertname="${alert}",alertstate="firing",job!=""})`,
         eval_time: '40m',
-        exp_samples: [{ labels: '{}', value: 1 }],
+        exp_samples: [{ labels: `{namespace="test",severity="${severity}"}`, value: 1 }],
       },
     ],
   }));
   tests.push(allPodsGone(), leaderThatLeavesClientsToFollowers(), spaceThatHistoryTakes());
-  await run([
-    'promtool',
-    'test',
-    'rules',
-    writeJson('alerts.json', { rule_files: [rulesFile], tests }),
-  ]);
+  const rule_files = [writeJson('installed-rules.json', spec)];
+  await run(['promtool', 'test', 'rules', writeJson('alerts.json', { rule_files, tests })]);
 }
 
 /**

@@ -1,9 +1,12 @@
 // Runs external programs with a minimal environment, so that the caller's kubeconfig, proxies and
 // ZOO_* variables have no effect.
 
+import assert from 'node:assert/strict';
+import { randomUUID } from 'node:crypto';
 import { once } from 'node:events';
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
+import { parseAllDocuments } from 'yaml';
 import { projectRoot, scratchDirectory } from '../lib/builds.mjs';
 import { launch, outputOf } from '../lib/commands.mjs';
 import { eventually } from '../lib/waiting.mjs';
@@ -66,4 +69,18 @@ export function writeJson(name, value) {
   const path = join(scratch, name);
   writeFileSync(path, JSON.stringify(value));
   return path;
+}
+
+export const ofKind = (objects, wanted) => objects.find(({ kind }) => kind === wanted);
+
+export function template(values, ...flags) {
+  const file = writeJson(`${randomUUID()}.json`, { image: { repository: 'quoll' }, ...values });
+  return run(['helm', 'template', 'zk', chart, '-n', 'test', '-f', file, ...flags]);
+}
+
+export async function render(values, ...flags) {
+  return parseAllDocuments(await template(values, ...flags)).map((document) => {
+    assert.deepEqual(document.errors, []);
+    return document.toJS();
+  });
 }

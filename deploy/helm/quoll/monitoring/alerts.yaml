@@ -1,11 +1,12 @@
 # Each ensemble must have its own job label. ZooKeeper exports some of the same metric names, so
-# rules on those require quoll_serving too.
+# rules on those require quoll_serving too. Every aggregation keeps the label namespace, because the
+# Prometheus Operator routes a team's alerts by it.
 groups:
   - name: quoll
     rules:
       - alert: QuollUnavailable
         # Service discovery drops pods that are not running, and even their "up" series ends.
-        expr: max by (job) (last_over_time(quoll_serving[1d])) unless on (job) quoll_serving == 1
+        expr: max by (namespace, job) (last_over_time(quoll_serving[1d])) unless on (job) quoll_serving == 1
         for: 1m
         labels: {severity: critical}
         annotations:
@@ -13,14 +14,14 @@ groups:
           description: For the steps, run quoll explain QuollUnavailable
       - alert: QuollNoLeader
         # A follower that counts has a leader, even if Prometheus cannot reach that leader.
-        expr: max by (job) (quoll_is_leader) == 0 and on (job) quorum_size unless on (job) quoll_counts_for_quorum == 1
+        expr: max by (namespace, job) (quoll_is_leader) == 0 and on (job) quorum_size unless on (job) quoll_counts_for_quorum == 1
         for: 1m
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.job }} has no leader"
           description: For the steps, run quoll explain QuollNoLeader
       - alert: QuollWritesStalled
-        expr: max by (job) (quoll_accepts_sessions) == 0 and on (job) quoll_reason{reason="writes-delayed"}
+        expr: max by (namespace, job) (quoll_accepts_sessions) == 0 and on (job) quoll_reason{reason="writes-delayed"}
         for: 1m
         labels: {severity: critical}
         annotations:
@@ -66,7 +67,7 @@ groups:
           description: For the steps, run quoll explain QuollTreeFull
       - alert: QuollVoterOutOfSync
         # The leader exports these series, and the alert must not name it.
-        expr: max by (job) (synced_followers < quorum_size - 1 and on (job, instance) quoll_serving)
+        expr: max by (namespace, job) (synced_followers < quorum_size - 1 and on (job, instance) quoll_serving)
         for: 5m
         labels: {severity: warning}
         annotations:
@@ -180,19 +181,19 @@ groups:
           summary: "{{ $labels.entry }} has used 80 % of its limit on {{ $labels.resource }}"
           description: For the steps, run quoll explain QuollTenantNearLimit
       - alert: QuollTenantGrowthSlowed
-        expr: max by (job, entry, resource) (quoll_policy_usage > quoll_policy_slow_from{dry_run!="true"})
+        expr: max by (namespace, job, entry, resource) (quoll_policy_usage > quoll_policy_slow_from{dry_run!="true"})
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.entry }} is beyond slowFrom of its limit on {{ $labels.resource }}"
           description: For the steps, run quoll explain QuollTenantGrowthSlowed
       - alert: QuollTenantRefused
-        expr: max by (job, entry, reason, tenant) (quoll_policy_refusing{dry_run!="true"})
+        expr: max by (namespace, job, entry, reason, tenant) (quoll_policy_refusing{dry_run!="true"})
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.entry }} refuses requests of {{ $labels.tenant }} because of {{ $labels.reason }}"
           description: For the steps, run quoll explain QuollTenantRefused
       - alert: QuollTenantDelayed
-        expr: max by (job, entry, reason, tenant) (quoll_policy_delaying{dry_run!="true"})
+        expr: max by (namespace, job, entry, reason, tenant) (quoll_policy_delaying{dry_run!="true"})
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.entry }} delays requests of {{ $labels.tenant }} because of {{ $labels.reason }}"

@@ -30,7 +30,7 @@ spec:
         - alert: QuollNoPods
           expr: absent(quoll_serving{job="{{ .Release.Namespace }}/{{ include "quoll.name" . }}"})
           for: 5m
-          labels: {severity: critical}
+          labels: {severity: critical, namespace: {{ .Release.Namespace | quote }}}
           annotations:
             summary: No pod of {{ .Release.Namespace }}/{{ include "quoll.name" . }} is running
             description: For the steps, run quoll explain QuollNoPods
