@@ -9,7 +9,7 @@ import { nextInPreorder } from '../../../core/state/tree/preorder.ts';
 import type { Tree } from '../../../core/state/tree/tree.ts';
 import { hasDerivedPassword } from '../../replica/sessions/passwords.ts';
 import { unusable } from '../unusable.ts';
-import { largestDataBytes, REQUEST_OVERHEAD_BYTES } from './largest-znode.ts';
+import { largestRecordBytes, REQUEST_OVERHEAD_BYTES } from './largest-znode.ts';
 
 const QUOTAS = '/zookeeper/quota';
 const LIMITS = '/zookeeper_limits';
@@ -53,7 +53,7 @@ export function survey(state: State, secrets: Secrets): ExportSurvey {
     znodes: tree.count - omitted.length,
     sessions: sessions.length,
     resumableSessions: sessions.filter((session) => hasDerivedPassword(secrets, session)).length,
-    requiredFlags: requiredFlags(tree),
+    requiredFlags: requiredFlags(state),
     guarded: state.guards.map(({ path }) => path),
     omitted,
     deepPath: deepPath(tree),
@@ -94,9 +94,10 @@ function deepPath(tree: Tree): ExportSurvey['deepPath'] {
   return { levels, start: tree.pathString(row).slice(0, PATH_START_CHARS) };
 }
 
-function requiredFlags(tree: Tree): string[] {
+function requiredFlags(state: State): string[] {
+  const { tree } = state;
   let hasTtl = false;
-  const largest = largestDataBytes(tree);
+  const largest = largestRecordBytes(state);
   for (let row = tree.root; row !== 0; row = nextInPreorder(tree, row, tree.root)) {
     hasTtl ||= kindOf(tree.ownerHigh(row), tree.ownerLow(row)) === NodeKind.ttl;
   }

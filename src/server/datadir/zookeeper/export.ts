@@ -69,7 +69,8 @@ async function write(options: ExportOptions, directory: string): Promise<Exporte
   let crc32 = 0;
   await createAtomically(disk, directory, snapshotNameOf(zxid), async (file) => {
     let offset = 0;
-    for (const { bytes, znodes } of snapshotBlocks(state, rootQuotaRows(state.tree))) {
+    // No digest: with digest.enabled=false, ZooKeeper 3.9 and later take it for a corrupt last zxid.
+    for (const { bytes, znodes } of snapshotBlocks(state, rootQuotaRows(state.tree), false)) {
       crc32 = checksums.crc32(bytes, 0, bytes.length, crc32) >>> 0;
       await writeAll(file, [bytes], offset);
       offset += bytes.length;

@@ -15,12 +15,13 @@ export interface SnapshotBlock {
 }
 
 /**
- * Encodes a state, which must not change meanwhile, as a ZooKeeper snapshot with a digest. Only
- * znodes below /zookeeper, which the digest does not cover, can be `omitted`.
+ * Encodes a state, which must not change meanwhile, as a ZooKeeper snapshot. Only znodes below
+ * /zookeeper, which the digest does not cover, can be `omitted`.
  */
 export function* snapshotBlocks(
   state: State,
   omitted: ReadonlySet<Row> = new Set(),
+  hasDigest = true,
 ): Generator<SnapshotBlock> {
   const { tree } = state;
   const writer = new Writer(4_096);
@@ -38,10 +39,12 @@ export function* snapshotBlocks(
   }
   writer.ustring('/');
   writeSeal(writer, checksum);
-  writer.i64(state.zxid);
-  writer.i32(DIGEST_VERSION);
-  writer.i64Halves(tree.digestHigh, tree.digestLow);
-  writeSeal(writer, checksum);
+  if (hasDigest) {
+    writer.i64(state.zxid);
+    writer.i32(DIGEST_VERSION);
+    writer.i64Halves(tree.digestHigh, tree.digestLow);
+    writeSeal(writer, checksum);
+  }
   yield { bytes: writer.written(), znodes };
 }
 
