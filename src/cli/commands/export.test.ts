@@ -1,10 +1,21 @@
-import { existsSync, mkdirSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
+import {
+  chmodSync,
+  existsSync,
+  mkdirSync,
+  readdirSync,
+  renameSync,
+  rmSync,
+  statSync,
+  writeFileSync,
+} from 'node:fs';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { newDirectory, TestRun } from '../../../test/kit/running-server.test-helper.ts';
 import { escapePath } from '../../common/base/testing/platform.test-helper.ts';
 import { connect } from '../../entry/client.ts';
 import { previewExport } from '../../server/datadir/zookeeper/export-preview.ts';
 import { sample } from '../../server/datadir/zookeeper/reader.test-helper.ts';
+import { TransactionLogBuilder } from '../../server/datadir/zookeeper/testing/history.ts';
+import { writeFence } from '../../server/storage/directory/zookeeper-fence.ts';
 import { offlineIo } from '../data-files/offline.ts';
 import { runWithStdio } from '../stdio.test-helper.ts';
 
@@ -29,6 +40,18 @@ async function serverWith(...paths: string[]) {
   return { root, data, back, stop, exportIt };
 }
 
+/** Puts an export as version 0.10.0 wrote it, with a digest and no record, into `directory`. */
+function writeUnrecorded(directory: string) {
+  const history = new TransactionLogBuilder();
+  const zxid = `0x${history.create('/a').toString(16)}`;
+  rmSync(directory, { recursive: true });
+  mkdirSync(`${directory}/version-2`, { recursive: true });
+  writeFileSync(`${directory}/version-2/snapshot.${zxid.slice(2)}`, history.snapshot());
+  for (const name of ['acceptedEpoch', 'currentEpoch'])
+    writeFileSync(`${directory}/version-2/${name}`, '1');
+  return { zxid };
+}
+
 describe('quoll export', () => {
   it('prints the same warnings in a dry run beside the server, and writes nothing', async () => {
     const limits = '/zookeeper/quota/zookeeper_limits';
@@ -47,7 +70,7 @@ describe('quoll export', () => {
     const read = await quoll('import', back, '--data-log-dir', back, '--dry-run', '--json');
     const { znodes, omitted } = JSON.parse(dry.out);
     expect(omitted).toEqual([`${limits}/zookeeper_limits`, limits]);
-    expect(JSON.parse(read.out)).toMatchObject({ znodes, verifiedZxid: expect.any(String) });
+    expect(JSON.parse(read.out)).toMatchObject({ znodes, verifiedZxid: null });
   });
 
   it('refuses a dry run that would take the last free memory', async () => {
@@ -65,15 +88,16 @@ describe('quoll export', () => {
     await stop();
     for (const lacksRecord of [false, true, false]) {
       expect(await exportIt()).toMatchObject({ code: 0 });
-      if (lacksRecord) rmSync(`${back}/version-2/quoll-export`);
+      if (lacksRecord) writeUnrecorded(back);
     }
   });
 
   it('replaces no export in which ZooKeeper has written', async () => {
     const { back, stop, exportIt } = await serverWith('/a');
     await stop();
-    const { zxid } = JSON.parse((await exportIt('--json')).out);
+    const recorded = JSON.parse((await exportIt('--json')).out);
     for (const hasRecord of [true, false]) {
+      const { zxid } = hasRecord ? recorded : writeUnrecorded(back);
       for (const [name, content] of [
         ['log.ff', ''],
         ['snapshot.fffffffff', ''],
@@ -82,7 +106,7 @@ describe('quoll export', () => {
       ] as const) {
         rmSync(back, { recursive: true });
         await exportIt();
-        if (!hasRecord) rmSync(`${back}/version-2/quoll-export`);
+        if (!hasRecord) writeUnrecorded(back);
         writeFileSync(`${back}/version-2/${name}`, content);
         const before = readdirSync(`${back}/version-2`);
         for (const flags of [[], ['--dry-run']])
@@ -107,4 +131,40 @@ it("quoll install-export asks for ZooKeeper's zoo.cfg if Quoll has its own direc
   const named = ['--data-dir', data, '--zookeeper-config', `${root}/zk.cfg`];
   expect(await quoll('install-export', '--from', back, ...named)).toMatchObject({ code: 0 });
   expect(await install('--zookeeper-config', back)).toMatchObject(failure(3, 'own directory'));
+});
+
+it('quoll install-export gives its files to those who may write in their directory', async (context) => {
+  context.skip(process.platform === 'win32', 'Windows has no file modes');
+  const { root, data, back, stop, exportIt } = await serverWith('/a');
+  await stop();
+  await exportIt();
+  writeFileSync(`${data}/myid`, '1');
+  for (const [mode, ofDirectory, ofFile] of [
+    [0o755, 0o700, 0o600],
+    [0o770, 0o770, 0o660],
+    [0o775, 0o770, 0o660],
+    [0o1777, 0o777, 0o666],
+  ] as const) {
+    const [zk, log] = [`${root}/zk-${mode}`, `${root}/log-${mode}`];
+    for (const directory of [zk, log]) mkdirSync(directory);
+    for (const directory of [zk, log]) chmodSync(directory, mode);
+    writeFileSync(`${zk}.cfg`, `dataDir=${zk}\ndataLogDir=${log}\n`);
+    await quoll('install-export', data, '--from', back, '--zookeeper-config', `${zk}.cfg`);
+    const modes = (paths: string[]) => paths.map((path) => statSync(path).mode & 0o7777);
+    const files = readdirSync(`${zk}/version-2`).map((name) => `${zk}/version-2/${name}`);
+    expect(modes([`${zk}/version-2`, `${log}/version-2`])).toEqual([ofDirectory, ofDirectory]);
+    expect(modes([`${zk}/myid`, ...files])).toEqual(Array(5).fill(ofFile));
+  }
+});
+
+it('quoll install-export accepts a restored server, whose only fence is in dataLogDir', async () => {
+  const { root, data, back, stop, exportIt } = await serverWith('/a');
+  await stop();
+  await exportIt();
+  await writeFence(offlineIo().disk, `${root}/log`, 'complete');
+  mkdirSync(`${root}/log/quoll`);
+  renameSync(`${data}/quoll/log`, `${root}/log/quoll/log`);
+  const flags = ['--from', back, '--data-log-dir', `${root}/log`];
+  expect(await quoll('install-export', data, ...flags)).toMatchObject({ code: 0 });
+  expect(readdirSync(`${root}/log/version-2`)).toEqual([]);
 });

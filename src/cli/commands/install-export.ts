@@ -1,4 +1,5 @@
 import { existsSync } from 'node:fs';
+import { resolve } from 'node:path';
 import type { Command } from 'commander';
 import { printable } from '../../common/base/printable.ts';
 import type { Directories } from '../../server/datadir/offline.ts';
@@ -76,7 +77,8 @@ async function runInstall(
       begin(UNFINISHED);
       returnLogDirectory(quoll, zooKeeper);
     };
-    return installExport({ ...offlineIo(), from, quoll, zooKeeper, force, beforeWrite });
+    const places = { from, quoll, zooKeeper: absolute(zooKeeper) };
+    return installExport({ ...offlineIo(), ...places, force, beforeWrite });
   });
   const { ensemble, requiredFlags } = record;
   const into = zooKeeper.dataDir;
@@ -93,11 +95,17 @@ async function runInstall(
   if (requiredFlags.length > 0) printWarning(terminal, flagsWarning(requiredFlags));
 }
 
+/** The server reads these paths later, in another working directory. */
+function absolute({ dataDir, dataLogDir = dataDir }: Directories): Directories {
+  return { dataDir: resolve(dataDir), dataLogDir: resolve(dataLogDir) };
+}
+
 /** After a take-over, both systems use the same directories. */
 function shared(quoll: Directories): Directories {
-  const { snapshots } = zooKeeperDirectories(quoll.dataDir);
-  if (existsSync(snapshots) || !existsSync(pathsOf(quoll.dataDir).own)) return quoll;
+  // After a restore, only dataLogDir may have a version-2, with the fence.
+  const { snapshots, logs } = zooKeeperDirectories(quoll.dataDir, quoll.dataLogDir);
+  if ([snapshots, logs].some(existsSync) || !existsSync(pathsOf(quoll.dataDir).own)) return quoll;
   throw new InvocationError(
-    `ZooKeeper has never used ${quoll.dataDir}; name ZooKeeper's zoo.cfg with --zookeeper-config`,
+    `ZooKeeper has never used ${quoll.dataDir}; name ZooKeeper's zoo.cfg with --zookeeper-config, even if it is the same file`,
   );
 }

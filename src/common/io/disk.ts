@@ -151,6 +151,11 @@ export interface Disk {
    * it. Absent on a disk without users.
    */
   isOwnDirectory?(path: string): Promise<boolean>;
+  /**
+   * Opens a new file or directory, which is private, to the users who may change the directory that
+   * it is in. Durable. Absent on a disk without users.
+   */
+  inheritAccess?(path: string): Promise<void>;
   /** ELOCKED, with a message that names the holder, while another process has it. */
   lock(directory: string): Promise<DirectoryLock>;
 }

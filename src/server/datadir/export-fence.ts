@@ -1,10 +1,13 @@
 import type { Disk } from '../../common/io/disk.ts';
-import { writeMarker } from '../storage/directory/marker.ts';
-import { listIfThere, pathsOf } from '../storage/files.ts';
+import { readMarker, writeMarker } from '../storage/directory/marker.ts';
+import { listIfThere, pathsOf, removeIfThere } from '../storage/files.ts';
+import type { Directories } from './offline.ts';
 import { unusable } from './unusable.ts';
 
 const NAME = 'exported';
 const TEXT = 'This data was exported to ZooKeeper. This file keeps Quoll from starting on it.\n';
+/** ZooKeeper's `dataDir` and `dataLogDir`, each on a line. */
+const INSTALLATION = 'export-installed';
 
 /** Keeps a restarted Quoll from serving a second history next to ZooKeeper's. */
 export function markExported(disk: Disk, dataDir: string): Promise<void> {
@@ -13,6 +16,34 @@ export function markExported(disk: Disk, dataDir: string): Promise<void> {
 
 export async function isExported(disk: Disk, dataDir: string): Promise<boolean> {
   return (await listIfThere(disk, pathsOf(dataDir).own)).includes(NAME);
+}
+
+export function installationPath(dataDir: string): string {
+  return `${pathsOf(dataDir).own}/${INSTALLATION}`;
+}
+
+/** Records where a fence is lifted, for a start after the way back has been given up. */
+export function recordInstallation(
+  disk: Disk,
+  dataDir: string,
+  zooKeeper: Required<Directories>,
+): Promise<void> {
+  const text = `dataDir=${zooKeeper.dataDir}\ndataLogDir=${zooKeeper.dataLogDir}\n`;
+  return writeMarker(disk, pathsOf(dataDir).own, INSTALLATION, text);
+}
+
+export async function readInstallation(
+  disk: Disk,
+  ownDataDir: string,
+): Promise<Required<Directories> | null> {
+  const text = await readMarker(disk, pathsOf(ownDataDir).own, INSTALLATION);
+  const [, dataDir, dataLogDir] = /^dataDir=(.+)\ndataLogDir=(.+)\n/.exec(text ?? '') ?? [];
+  return dataDir === undefined || dataLogDir === undefined ? null : { dataDir, dataLogDir };
+}
+
+export async function forgetInstallation(disk: Disk, dataDir: string): Promise<void> {
+  await removeIfThere(disk, installationPath(dataDir));
+  await disk.syncDirectory(pathsOf(dataDir).own);
 }
 
 export function exportedError(dataDir: string): Error {

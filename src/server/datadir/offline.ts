@@ -54,11 +54,13 @@ export async function requireData(
   );
 }
 
-/** Keeps the server's id, unless the target has one. Call it before the target is complete. */
-export async function copyMyid(disk: Disk, dataDir: string, into: string): Promise<void> {
-  if ((await disk.list(into)).includes('myid')) return;
+/** Keeps the server's id; false if the target has one. Call it before the target is complete. */
+export async function copyMyid(disk: Disk, dataDir: string, into: string): Promise<boolean> {
+  if ((await disk.list(into)).includes('myid')) return false;
   const id = await readMarker(disk, dataDir, 'myid');
-  if (id !== null && id !== '') await writeMarker(disk, into, 'myid', id);
+  if (id === null || id === '') return false;
+  await writeMarker(disk, into, 'myid', id);
+  return true;
 }
 
 /** Holds the directory lock while `use` runs. Formats an empty directory if given an identity. */

@@ -13,7 +13,12 @@ import {
 } from '../disk.ts';
 import { fallocate } from './files/fallocate.ts';
 import { fs } from './files/file-calls.ts';
-import { giveDirectoryToOwner, giveToOwner, isInOthersDataDirectory } from './files/owner.ts';
+import {
+  giveDirectoryToOwner,
+  giveToOwner,
+  inheritAccess,
+  isInOthersDataDirectory,
+} from './files/owner.ts';
 import { UncachedReader } from './files/uncached-reader.ts';
 import { isOutOfSpace, volumeSize } from './files/volume-size.ts';
 import { lockDirectory } from './lock/lock.ts';
@@ -167,6 +172,12 @@ export class NodeDisk implements Disk {
     const entry = await call<Stats>(path, 'stat', (done) => fs.lstat(path, done)).catch(() => null);
     if (entry?.uid !== stats.uid && entry?.uid !== 0) return false;
     return stats.uid === (process.geteuid?.() ?? stats.uid);
+  }
+
+  inheritAccess(path: string): Promise<void> {
+    return inheritAccess(path).catch((error: NodeJS.ErrnoException) => {
+      throw diskError(error, path, 'set the permissions of');
+    });
   }
 
   lock(directory: string): Promise<DirectoryLock> {

@@ -81,6 +81,17 @@ export async function hasIntactSnapshot(
   });
 }
 
+/** ZooKeeper may keep its log elsewhere, so the lack of a log proves nothing. */
+export async function isUntouched(
+  io: Pick<OfflineIo, 'disk' | 'checksums'>,
+  directories: ZooKeeperDirectories,
+  record: ExportRecord,
+): Promise<boolean> {
+  if (await hasZooKeeperWritten(io.disk, directories, record.zxid)) return false;
+  // A standalone ZooKeeper writes the snapshot again when it starts.
+  return hasIntactSnapshot(io, directories.snapshots, record);
+}
+
 /** Whether ZooKeeper has added a log, a snapshot or an epoch to the export of `zxid`. */
 export async function hasZooKeeperWritten(
   disk: Disk,

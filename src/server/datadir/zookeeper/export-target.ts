@@ -4,7 +4,7 @@ import { listIfThere } from '../../storage/files.ts';
 import type { OfflineIo } from '../offline.ts';
 import { unusable } from '../unusable.ts';
 import { listFiles, VERSION_DIRECTORY, zooKeeperDirectories } from './directory.ts';
-import { hasIntactSnapshot, hasZooKeeperWritten, readRecord } from './export-record.ts';
+import { hasZooKeeperWritten, isUntouched, readRecord } from './export-record.ts';
 import { ZooKeeperReader } from './reader.ts';
 
 /** ZooKeeper takes this file for a corrupt log and exits, instead of starting empty. */
@@ -28,14 +28,10 @@ export async function findReplaceable(io: OfflineIo, into: string): Promise<stri
   );
 }
 
-/** ZooKeeper may keep its log elsewhere, so the lack of a log proves nothing. */
 async function isUnusedExport(io: OfflineIo, into: string): Promise<boolean> {
   const directories = zooKeeperDirectories(into);
   const record = await readRecord(io.disk, directories.snapshots);
-  if (record === null) return isUnrecordedExport(io, into);
-  if (await hasZooKeeperWritten(io.disk, directories, record.zxid)) return false;
-  // A standalone ZooKeeper writes the snapshot again when it starts.
-  return hasIntactSnapshot(io, directories.snapshots, record);
+  return record === null ? isUnrecordedExport(io, into) : isUntouched(io, directories, record);
 }
 
 /**

@@ -10,6 +10,7 @@ import type { OfflineIo } from '../offline.ts';
 import { unusable } from '../unusable.ts';
 import { listFiles, VERSION_DIRECTORY, type ZooKeeperDirectories } from './directory.ts';
 import {
+  EPOCH_FILES,
   type ExportRecord,
   hasIntactSnapshot,
   RECORD_NAME,
@@ -111,6 +112,8 @@ export async function copyExport(
   await writeRecord(disk, into, record);
   await copyFile(disk, directory, into, snapshotNameOf(record.zxid));
   await writeEpochs(disk, into, record.zxid);
+  for (const name of [RECORD_NAME, snapshotNameOf(record.zxid), ...EPOCH_FILES])
+    await disk.inheritAccess?.(`${into}/${name}`);
 }
 
 function isDataFile(name: string): boolean {

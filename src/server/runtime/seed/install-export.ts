@@ -9,7 +9,7 @@ import {
   positionText,
   type ReplicaPosition,
 } from '../../cluster/lineage/position.ts';
-import { markExported } from '../../datadir/export-fence.ts';
+import { markExported, recordInstallation } from '../../datadir/export-fence.ts';
 import { copyMyid, type Directories, type OfflineIo } from '../../datadir/offline.ts';
 import { loadStopped } from '../../datadir/rescue.ts';
 import { unusable } from '../../datadir/unusable.ts';
@@ -29,7 +29,12 @@ import {
   verifyExport,
 } from '../../datadir/zookeeper/install.ts';
 import { findQuollData } from '../../storage/directory/inventory.ts';
-import { readFence, removeFence, writeFence } from '../../storage/directory/zookeeper-fence.ts';
+import {
+  makeVersionDirectory,
+  readFence,
+  removeFence,
+  writeFence,
+} from '../../storage/directory/zookeeper-fence.ts';
 import { StorageError } from '../../storage/errors.ts';
 import { pathsOf } from '../../storage/files.ts';
 import { withQuollStopped } from './cancel.ts';
@@ -78,8 +83,7 @@ export async function installExport(options: InstallOptions): Promise<Installed>
     options.beforeWrite();
     // Otherwise "quoll cancel-take-over" could lift the fence from half-replaced files.
     await window.close();
-    // makeDirectory would change the permissions of an existing directory.
-    if ((await disk.idOf(snapshots)) === null) await disk.makeDirectory(snapshots);
+    await makeVersionDirectory(disk, options.zooKeeper.dataDir);
     const lock = await disk.lock(snapshots);
     const kept = await replaceFiles(locked, source, earlier).finally(() => lock.release());
     return { record: source.record, kept };
@@ -94,8 +98,10 @@ async function replaceFiles(
 ): Promise<string[]> {
   const { dataDir, dataLogDir = dataDir } = zooKeeper;
   const directories = zooKeeperDirectories(dataDir, dataLogDir);
-  if ((await disk.idOf(pathsOf(quoll.dataDir).own)) !== null)
+  if ((await disk.idOf(pathsOf(quoll.dataDir).own)) !== null) {
     await markExported(disk, quoll.dataDir);
+    await recordInstallation(disk, quoll.dataDir, { dataDir, dataLogDir });
+  }
   await writeFence(disk, dataLogDir, 'complete');
   const isSuperseded =
     earlier?.isUsed === false &&
@@ -104,7 +110,7 @@ async function replaceFiles(
   if (isSuperseded) await removeUnusedExport(disk, directories.snapshots);
   const kept = isSuperseded ? [] : await keepOldFiles(disk, directories);
   await copyExport(disk, source, directories.snapshots);
-  await copyMyid(disk, quoll.dataDir, dataDir);
+  if (await copyMyid(disk, quoll.dataDir, dataDir)) await disk.inheritAccess?.(`${dataDir}/myid`);
   // The fence of the take-over is in dataDir if dataLogDir was added later.
   for (const directory of [dataDir, dataLogDir]) {
     if ((await readFence(disk, directory)) !== null) await removeFence(disk, directory);

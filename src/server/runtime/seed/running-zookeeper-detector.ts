@@ -1,6 +1,7 @@
 import { sleep } from '../../../common/io/clock.ts';
 import type { ServerConfig } from '../../config/server-config.ts';
 import { listFiles, zooKeeperDirectories } from '../../datadir/zookeeper/directory.ts';
+import type { ClientListener } from '../client-listener.ts';
 import type { Platform } from '../io.ts';
 
 type DetectorIo = Pick<Platform, 'clock' | 'disk' | 'probeWriters' | 'logger' | 'stopped'>;
@@ -10,6 +11,14 @@ const POLL_MS = 20;
 const EXIT_MS = 2_000;
 const WAITING = "waiting for another process to close ZooKeeper's log";
 const UNKNOWN = "cannot check whether ZooKeeper's log is open";
+
+/** False while another process listens on a client port. */
+export async function bindClientPorts(listener: ClientListener): Promise<boolean> {
+  const errors = await listener.listen();
+  if (errors.some((error) => 'code' in error && error.code === 'EADDRINUSE')) return false;
+  await listener.ensureOpen();
+  return true;
+}
 
 /**
  * Detects an idle ZooKeeper in another network namespace. ZooKeeper opens a log with its first

@@ -31,7 +31,7 @@ import { type FencedEnd, readFencedEnd, writeFencedEnd } from './late-writes.ts'
 import { BACKUP_ADVICE, inspect, openReader, unwritableError } from './preflight.ts';
 import { preload } from './preload.ts';
 import { rehearseHandshakes, rehearseQuorumPort } from './rehearsal.ts';
-import { RunningZooKeeperDetector } from './running-zookeeper-detector.ts';
+import { bindClientPorts, RunningZooKeeperDetector } from './running-zookeeper-detector.ts';
 import { removeStaleStage, TakeOverSnapshotStager } from './stage.ts';
 import { countTree } from './tree-counts.ts';
 
@@ -251,14 +251,6 @@ async function fenceAndRead(
     if (isNew) await removeFence(disk, dataLogDir).then(() => window.close());
     throw error;
   }
-}
-
-/** False while another process listens on a client port. */
-async function bindClientPorts(listener: ClientListener): Promise<boolean> {
-  const errors = await listener.listen();
-  if (errors.some((error) => 'code' in error && error.code === 'EADDRINUSE')) return false;
-  await listener.ensureOpen();
-  return true;
 }
 
 async function refuseOpenLog(

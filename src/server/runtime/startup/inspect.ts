@@ -1,11 +1,13 @@
 import { type Disk, unlessDiskError } from '../../../common/io/disk.ts';
 import { readPeerNotes } from '../../cluster/admission/peer-notes.ts';
 import type { ServerConfig } from '../../config/server-config.ts';
-import { isExported } from '../../datadir/export-fence.ts';
+import { isExported, readInstallation } from '../../datadir/export-fence.ts';
+import type { Directories } from '../../datadir/offline.ts';
 import { readRescueMarkers } from '../../datadir/rescue-in-place.ts';
 import { readSeedMarker, type SeedMarker } from '../../datadir/seed.ts';
 import { isSettingAside } from '../../datadir/set-aside.ts';
 import { zooKeeperDirectories } from '../../datadir/zookeeper/directory.ts';
+import { readRecord } from '../../datadir/zookeeper/export-record.ts';
 import { findMisplacedData, type MisplacedData } from '../../datadir/zookeeper/misplaced.ts';
 import { hasRunAsMember, readInheritedLines } from '../../storage/directory/inherited-lines.ts';
 import {
@@ -39,6 +41,8 @@ export interface DirectoryContents {
   /** The server for which `quoll recover` has made this data. */
   readonly rescuedBy: number | null;
   readonly isExported: boolean;
+  /** ZooKeeper's directories, if an export was installed there and may be unfenced. */
+  readonly installedExport: Required<Directories> | null;
   /** The command that has not finished writing the directory. */
   readonly unfinishedCommand: string | null;
   /** There is a superblock. */
@@ -80,6 +84,7 @@ export const NOTHING_FOUND: DirectoryContents = {
   isRescuing: false,
   rescuedBy: null,
   isExported: false,
+  installedExport: null,
   unfinishedCommand: null,
   isFormatted: false,
   orphans: [],
@@ -113,6 +118,7 @@ export async function inspectDirectory(
     isSettingAside: isSettingAside(disk, dataDir),
     rescue: readRescueMarkers(disk, dataDir),
     isExported: isExported(disk, dataDir),
+    installedExport: readInstallation(disk, dataDir),
     unfinishedCommand: unfinishedCommand(disk, dataDir),
     isFormatted: isFormatted(disk, pathsOf(dataDir).own),
     seed: readSeedMarker(disk, dataDir),
@@ -131,7 +137,7 @@ export async function inspectDirectory(
   const paths = pathsOf(dataDir, dataLogDir);
   const orphans = own.isFormatted ? [] : await findQuollData(io, paths);
   const inventory = await findZooKeeperData(disk, paths);
-  const { logs } = zooKeeperDirectories(dataDir, dataLogDir);
+  const { snapshots, logs } = zooKeeperDirectories(dataDir, dataLogDir);
   const zooKeeper = {
     fence: inventory.fence,
     file: zooKeeperFileIn(inventory),
@@ -146,8 +152,15 @@ export async function inspectDirectory(
       ? await findMisplacedData(disk, [dataDir, dataLogDir])
       : NOTHING_FOUND.misplaced;
   const zooKeeperEnd = await readFencedEnd(disk, dataDir);
+  // Stored by 0.11.0: an installed export of which Quoll's directory has no record.
+  const hasUnfencedExport =
+    own.isFormatted &&
+    zooKeeper.file !== null &&
+    zooKeeper.fence === null &&
+    (await readRecord(disk, snapshots)) !== null;
   return {
     ...own,
+    installedExport: own.installedExport ?? (hasUnfencedExport ? { dataDir, dataLogDir } : null),
     missingDirectory,
     orphans,
     zooKeeper,

@@ -3,6 +3,7 @@ import { type JoinAddress, parseJoinAddress } from '../../../common/protocol/joi
 import type { Seed } from '../../cluster/bootstrap/seeds.ts';
 import type { EnsembleConfig, ServerConfig } from '../../config/server-config.ts';
 import { exportedError } from '../../datadir/export-fence.ts';
+import type { Directories } from '../../datadir/offline.ts';
 import type { InterruptedSeedStep } from '../../datadir/seed.ts';
 import { unusable } from '../../datadir/unusable.ts';
 import { describeMisplaced } from '../../datadir/zookeeper/misplaced.ts';
@@ -42,6 +43,8 @@ export type StartPlan =
   /** Finish the step that a crash interrupted, then inspect again. */
   | { readonly kind: 'finish-setting-aside' | 'finish-rescue' }
   | { readonly kind: 'finish-seed-step'; readonly step: InterruptedSeedStep }
+  /** The way back to ZooKeeper has been given up. Fence it, then inspect again. */
+  | { readonly kind: 'fence-export'; readonly zooKeeper: Required<Directories> }
   | { readonly kind: 'start'; readonly role: RolePlan; readonly source: DataSource };
 
 /** The first decision of a start, from the configuration and the marker files. Pure. */
@@ -54,6 +57,8 @@ export function planStart(config: ServerConfig, found: DirectoryContents): Start
   if (found.isExported) return refuse(exportedError(dataDir));
   if (unfinishedCommand !== null) return refuse(unfinishedError(dataDir, unfinishedCommand));
   if (typeof seed === 'string') return { kind: 'finish-seed-step', step: seed };
+  if (found.isFormatted && found.installedExport !== null)
+    return { kind: 'fence-export', zooKeeper: found.installedExport };
   const orphan = orphanError(pathsOf(dataDir, config.dataLogDir), found.orphans);
   if (orphan !== null) return refuse(orphan);
   const source = planSource(config, found, seed);

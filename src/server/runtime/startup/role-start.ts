@@ -22,6 +22,7 @@ import { StandaloneRole } from '../roles/standalone.ts';
 import { type Offer, restoreStandalone, seedMember, seedStandalone } from '../seed/bootstrap.ts';
 import { TakeOverCancelWindow } from '../seed/cancel.ts';
 import { LateZooKeeperWriteDetector } from '../seed/late-writes.ts';
+import { fenceInstalledExport, fenceReplacedZooKeeper } from '../seed/refence.ts';
 import { completeTakeOver, takeOver } from '../seed/take-over.ts';
 import { historyOf } from './history.ts';
 import { type DirectoryContents, inspectDirectory } from './inspect.ts';
@@ -71,6 +72,9 @@ export async function startRole(
       return startRole(config, io, process);
     case 'finish-seed-step':
       await finishSeedStep(io.disk, config.dataDir, plan.step);
+      return startRole(config, io, process);
+    case 'fence-export':
+      await fenceInstalledExport(config, io, process.listener, plan.zooKeeper);
       return startRole(config, io, process);
     case 'start': {
       void process.lineage.setAsideWatch.refresh();
@@ -281,6 +285,7 @@ export class RoleStart {
       io.logger.warn({ reason: prepared.reason }, RESTARTING);
       return { next: config, change: prepared.change };
     }
+    await fenceReplacedZooKeeper(config, io);
     await runner.start(storage, prepared);
     if (lateWrites !== null) runner.watch(lateWrites);
     return { runner };

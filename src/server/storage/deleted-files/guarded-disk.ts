@@ -71,6 +71,11 @@ export abstract class GuardedDisk implements Disk {
     return this.unguarded.isWritable(path);
   }
 
+  async inheritAccess(path: string): Promise<void> {
+    await this.check(path);
+    await this.unguarded.inheritAccess?.(path);
+  }
+
   lock(directory: string): Promise<DirectoryLock> {
     return this.unguarded.lock(directory);
   }

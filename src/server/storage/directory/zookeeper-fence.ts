@@ -30,13 +30,20 @@ export async function readFence(disk: Disk, dataLogDir: string): Promise<Fence |
   return text === TEXTS.pending ? 'pending' : 'complete';
 }
 
+/** Creates `version-2` for ZooKeeper, whose user may not be this one. */
+export async function makeVersionDirectory(disk: Disk, parent: string): Promise<void> {
+  // makeDirectory would change the permissions of an existing directory.
+  if ((await listIfThere(disk, parent)).includes('version-2')) return;
+  await disk.makeDirectory(`${parent}/version-2`);
+  await disk.inheritAccess?.(`${parent}/version-2`);
+}
+
 export async function writeFence(disk: Disk, dataLogDir: string, fence: Fence): Promise<void> {
   const directory = `${dataLogDir}/version-2`;
-  // makeDirectory would change the permissions of an existing directory.
-  if (!(await listIfThere(disk, dataLogDir)).includes('version-2'))
-    await disk.makeDirectory(directory);
+  await makeVersionDirectory(disk, dataLogDir);
   // Under a temporary name that begins with "log", ZooKeeper would read the file too.
   await writeMarker(disk, directory, 'quoll-fence', TEXTS[fence]);
+  await disk.inheritAccess?.(`${directory}/quoll-fence`);
   await disk.rename(`${directory}/quoll-fence`, fencePath(dataLogDir));
   await disk.syncDirectory(directory);
 }

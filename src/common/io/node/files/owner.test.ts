@@ -1,4 +1,4 @@
-import { chownSync, mkdtempSync, rmSync, statSync } from 'node:fs';
+import { chmodSync, chownSync, mkdtempSync, rmSync, statSync, symlinkSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
@@ -17,4 +17,18 @@ test('what root makes in the directory of a service belongs to the service', asy
   for (const name of ['a', 'b', 'b/c']) {
     expect(statSync(`${directory}/${name}`)).toMatchObject({ uid: 4_321, gid: 4_322 });
   }
+});
+
+test("what root makes in root's directory can get the group that writes there", async (context) => {
+  context.skip(process.geteuid?.() !== 0, 'only root can give a file to any group');
+  const directory = mkdtempSync(join(tmpdir(), 'quoll-owner-'));
+  onTestFinished(() => rmSync(directory, { recursive: true }));
+  chownSync(directory, 0, 4_322);
+  chmodSync(directory, 0o775);
+  const disk = new NodeDisk();
+  await disk.makeDirectory(`${directory}/a`);
+  await disk.inheritAccess(`${directory}/a`);
+  expect(statSync(`${directory}/a`)).toMatchObject({ gid: 4_322, mode: 0o40770 });
+  symlinkSync(`${directory}/a`, `${directory}/link`);
+  await expect(disk.inheritAccess(`${directory}/link`)).rejects.toThrow('set the permissions');
 });

@@ -1,7 +1,10 @@
 import { constants } from 'node:fs';
-import { lchown, stat } from 'node:fs/promises';
+import { lchown, open, stat } from 'node:fs/promises';
 import { dirname, resolve as resolvePath } from 'node:path';
 import { fs } from './file-calls.ts';
+
+const SET_GROUP_ID = 0o2000;
+const READ_AND_WRITE = 0o666;
 
 /**
  * Gives a new file to the owner of its directory. This matters only for root, which may repair a
@@ -35,6 +38,37 @@ export async function giveEntryToOwner(path: string): Promise<void> {
   if (process.geteuid?.() !== 0) return;
   const parent = await stat(dirname(path)).catch(() => null);
   if (parent?.uid) await lchown(path, parent.uid, parent.gid).catch(() => {});
+}
+
+/**
+ * Gives a private file or directory the group and mode of its directory, for the group or the other
+ * users if they may write there. A service may get its access that way, as on a Kubernetes volume
+ * with `fsGroup`. Those who may only look into the directory gain nothing.
+ */
+export async function inheritAccess(path: string): Promise<void> {
+  if (process.platform === 'win32') return;
+  const { O_NOFOLLOW, O_NONBLOCK, O_RDONLY, S_IRWXG, S_IRWXO, S_IRWXU, S_IWGRP, S_IWOTH } =
+    constants;
+  const { gid, mode } = await stat(dirname(path));
+  if ((mode & (S_IWGRP | S_IWOTH)) === 0) return;
+  // Those users could have replaced it with a link.
+  const file = await open(path, O_RDONLY | O_NOFOLLOW | O_NONBLOCK);
+  try {
+    // Only root and the members of a group can give a file to it.
+    await file.chown(-1, gid).catch(() => {});
+    const own = await file.stat();
+    if (!own.isDirectory() && own.nlink !== 1) return;
+    const ofGroup = own.gid === gid ? S_IRWXG | SET_GROUP_ID : 0;
+    const shared = mode & (mode & S_IWOTH ? ofGroup | S_IRWXG | S_IRWXO : ofGroup);
+    const wanted = (S_IRWXU | shared) & (own.isDirectory() ? ~0 : READ_AND_WRITE);
+    // Some file systems have one mode for all files, and refuse to change it.
+    await file.chmod(wanted).then(
+      () => file.sync(),
+      () => {},
+    );
+  } finally {
+    await file.close();
+  }
 }
 
 /**
