@@ -186,7 +186,7 @@ inline setAside(v) {
 
 #define append(v) hasLater[v] = true; hasChanged[v] = isLeaving[v]
 
-/* resolve() in server/runtime/lineage/resolve.ts acts on the servers that run now, and stores nothing. */
+/* resolve() in server/runtime/operator/resolve.ts acts on the servers that run now, and stores nothing. */
 inline giveUpOld() {
   oldGivenUp = true;
   for (i : 0 .. VOTERS - 1) {

@@ -8,7 +8,7 @@ import { build } from 'rolldown';
 
 const file = resolve('.tmp/sim-gossip/main.mjs');
 await build({
-  input: 'src/core/gossip/testing/main.ts',
+  input: 'src/core/gossip/main.test-helper.ts',
   platform: 'node',
   logLevel: 'warn',
   output: { file, format: 'esm', sourcemap: true },

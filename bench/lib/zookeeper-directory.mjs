@@ -14,7 +14,7 @@ export async function zooKeeperDirectory(znodes) {
   const partial = `${dataDir}/partial`;
   rmSync(partial, { recursive: true, force: true });
   mkdirSync(partial, { recursive: true });
-  const source = 'src/server/datadir/zookeeper/testing/large-snapshot.ts';
+  const source = 'src/server/datadir/zookeeper/large-snapshot.test-helper.ts';
   const { largeSnapshot } = await import(await bundle(source, 'large-snapshot'));
   const zxid = 2 ** 32 + parents;
   for (const { bytes } of largeSnapshot(parents, DATA, zxid))

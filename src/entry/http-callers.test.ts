@@ -11,7 +11,7 @@ import { type HttpClient, startHttp, superClient } from '../../test/kit/http.tes
 import { treeOf } from '../../test/kit/subtree.test-helper.ts';
 import { httpAs, memberOf, RawSession } from '../../test/kit/tenants.test-helper.ts';
 import { until } from '../../test/kit/waiting.test-helper.ts';
-import { escapePath } from '../common/base/testing/platform.test-helper.ts';
+import { escapePath } from '../common/base/platform.test-helper.ts';
 import { Op } from '../common/protocol/constants.ts';
 import { HttpCall } from '../server/admin/http/call.ts';
 import { InProcessSession } from '../server/admin/http/session.ts';

@@ -22,7 +22,7 @@ import { httpAs, RawSession } from '../../test/kit/tenants.test-helper.ts';
 import { silentLogger } from '../common/io/logger.ts';
 import { CreateMode, Err, Op } from '../common/protocol/constants.ts';
 import { FOUR_LETTER_WORDS } from '../common/protocol/four-letter-words.ts';
-import { encodeWrite } from '../core/state/testing/commands.ts';
+import { encodeWrite } from '../core/state/commands.test-helper.ts';
 import { endpoints } from '../server/admin/http/app.ts';
 import { createCommands } from '../server/admin/http/commands/table.ts';
 import { pathBody, request } from '../server/port/server.test-helper.ts';

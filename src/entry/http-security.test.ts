@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs';
 import { expect, it, onTestFinished } from 'vitest';
 import { HTTP_LINES, HttpClient, startHttp, superClient } from '../../test/kit/http.test-helper.ts';
 import { digestOf, freePort, TestRun } from '../../test/kit/running-server.test-helper.ts';
-import { escapePath } from '../common/base/testing/platform.test-helper.ts';
+import { escapePath } from '../common/base/platform.test-helper.ts';
 import { endpoints } from '../server/admin/http/app.ts';
 import { createCommands } from '../server/admin/http/commands/table.ts';
 import { ACCESS } from '../server/security/access.ts';

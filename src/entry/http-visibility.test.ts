@@ -7,7 +7,7 @@ import { ensembleOf } from '../../test/kit/ensemble.test-helper.ts';
 import { HTTP_LINES, HttpClient, startHttp } from '../../test/kit/http.test-helper.ts';
 import { newDirectory } from '../../test/kit/running-server.test-helper.ts';
 import { httpAs, memberOf, RawSession } from '../../test/kit/tenants.test-helper.ts';
-import { escapePath } from '../common/base/testing/platform.test-helper.ts';
+import { escapePath } from '../common/base/platform.test-helper.ts';
 import { silentLogger } from '../common/io/logger.ts';
 import { CreateMode, Op } from '../common/protocol/constants.ts';
 import { AuthorizedTreeView } from '../server/admin/http/tree-view.ts';

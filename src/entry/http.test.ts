@@ -6,7 +6,7 @@ import { assert, expect, it, onTestFinished, vi } from 'vitest';
 import { TestEnsemble } from '../../test/kit/ensemble.test-helper.ts';
 import { HTTP_LINES, HttpClient, startHttp, superClient } from '../../test/kit/http.test-helper.ts';
 import { freePort, newDirectory, TestRun } from '../../test/kit/running-server.test-helper.ts';
-import { escapePath } from '../common/base/testing/platform.test-helper.ts';
+import { escapePath } from '../common/base/platform.test-helper.ts';
 import { silentLogger } from '../common/io/logger.ts';
 import type { ApiMember } from '../server/admin/http/api-types.ts';
 import { load } from '../server/config/load.test-helper.ts';

@@ -4,7 +4,7 @@ import { assert, expect, it, onTestFinished } from 'vitest';
 import { HttpClient } from '../../test/kit/http.test-helper.ts';
 import { findSecrets, SECRET } from '../../test/kit/permissions/trials.test-helper.ts';
 import { freePort, newDirectory, Said } from '../../test/kit/running-server.test-helper.ts';
-import { escapePath } from '../common/base/testing/platform.test-helper.ts';
+import { escapePath } from '../common/base/platform.test-helper.ts';
 import { silentLogger } from '../common/io/logger.ts';
 import { load } from '../server/config/load.test-helper.ts';
 import { connect } from './client.ts';

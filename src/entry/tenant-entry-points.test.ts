@@ -23,7 +23,7 @@ import {
   RULES_PATH,
 } from '../common/protocol/policy.ts';
 import type { RequestName } from '../common/protocol/traits.ts';
-import { encodeWrite, type Write } from '../core/state/testing/commands.ts';
+import { encodeWrite, type Write } from '../core/state/commands.test-helper.ts';
 import { ACCESS } from '../server/security/access.ts';
 
 const VAULT = '/teams/vault';

@@ -1,4 +1,4 @@
-import type { Model } from '../core/state/testing/model.ts';
+import type { Model } from '../core/state/model.test-helper.ts';
 import { checkAnswers } from './checkers/answers.ts';
 import { checkConfigurations } from './checkers/configurations.ts';
 import { type Bootstrap, checkConvergence } from './checkers/convergence.ts';

@@ -10,8 +10,8 @@ import { EntryKind } from '../core/paxos/entry.ts';
 import { CommandHeader, CommandKind } from '../core/state/command.ts';
 import { OpenEpoch } from '../core/state/ensemble-commands.ts';
 import { decodeId, decodeMembership, type Membership } from '../core/state/membership.ts';
+import type { PlainCommand, PlainWrite } from '../core/state/model-parts.test-helper.ts';
 import { decodeIdentities, decodeReconfig, type ReconfigRequest } from '../core/state/reconfig.ts';
-import type { PlainCommand, PlainWrite } from '../core/state/testing/model-parts.ts';
 import type { DecidedEntry } from './decided.ts';
 
 /** A command of the log as plain values, for the naive model. */

@@ -2,9 +2,9 @@ import { Err, Perm } from '../common/protocol/constants.ts';
 import { CommandFlag, CommandKind } from '../core/state/command.ts';
 import { Level } from '../core/state/ensemble.ts';
 import { type Membership, membershipText } from '../core/state/membership.ts';
+import { Model } from '../core/state/model.test-helper.ts';
+import { ensure, type ModelOutcome } from '../core/state/model-parts.test-helper.ts';
 import { evaluateReconfig, membershipOf, replacedServer } from '../core/state/reconfig.ts';
-import { Model } from '../core/state/testing/model.ts';
-import { ensure, type ModelOutcome } from '../core/state/testing/model-parts.ts';
 import type { LoggedCommand } from './commands.ts';
 
 /**

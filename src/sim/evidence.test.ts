@@ -1,9 +1,9 @@
 import { expect, it } from 'vitest';
 import { Writer } from '../common/base/writer.ts';
+import { testCrc } from '../core/paxos/chain.test-helper.ts';
 import { EntryKind } from '../core/paxos/entry.ts';
-import { testCrc } from '../core/paxos/testing/chain.ts';
 import { CommandKind } from '../core/state/command.ts';
-import { encodeCommand, openingBody } from '../core/state/testing/commands.ts';
+import { encodeCommand, openingBody } from '../core/state/commands.test-helper.ts';
 import { replayed } from './evidence.ts';
 
 it('names an opening by the id that its session gets', () => {

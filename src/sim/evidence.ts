@@ -1,7 +1,7 @@
 import { CommandKind } from '../core/state/command.ts';
 import type { Membership } from '../core/state/membership.ts';
-import type { Model } from '../core/state/testing/model.ts';
-import type { ModelOutcome } from '../core/state/testing/model-parts.ts';
+import type { Model } from '../core/state/model.test-helper.ts';
+import type { ModelOutcome } from '../core/state/model-parts.test-helper.ts';
 import { commandsOf, type LoggedCommand } from './commands.ts';
 import type { DecidedEntry } from './decided.ts';
 import { EnsembleModel } from './ensemble-model.ts';

@@ -1,6 +1,6 @@
 import { CreateMode, Op } from '../common/protocol/constants.ts';
 import type { MultiOp } from '../common/protocol/multi.ts';
-import { ANY_STAT } from '../core/state/testing/commands.ts';
+import { ANY_STAT } from '../core/state/commands.test-helper.ts';
 import { createRequest, type WorkloadClient } from './workload-client.ts';
 
 /** Below /t, so that the watches and the quota of other steps apply. */

@@ -1,7 +1,7 @@
 import { utf8Encode } from '../common/base/utf8.ts';
 import { EPOCHS_MAX } from '../core/state/context.ts';
+import type { Model } from '../core/state/model.test-helper.ts';
 import type { State } from '../core/state/state.ts';
-import type { Model } from '../core/state/testing/model.ts';
 
 /** Znodes whose counters are about to wrap; workloads write to each. */
 export const WRAPPING: readonly string[] = ['/', '/zookeeper', '/zookeeper/quota'];

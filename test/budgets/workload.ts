@@ -7,7 +7,7 @@ import { SlicedWorkQueue } from '../../src/common/io/slices.ts';
 import { Op } from '../../src/common/protocol/constants.ts';
 import type { ChainHash } from '../../src/core/paxos/entry.ts';
 import { Paxos } from '../../src/core/paxos/paxos.ts';
-import { singleNodeOptions } from '../../src/core/paxos/testing/single-node.ts';
+import { singleNodeOptions } from '../../src/core/paxos/single-node.test-helper.ts';
 import { State } from '../../src/core/state/state.ts';
 import { Connection } from '../../src/server/port/connection.ts';
 import { connectRequest, request } from '../../src/server/port/server.test-helper.ts';

@@ -2,7 +2,7 @@ import { onTestFinished } from 'vitest';
 import type { Writer } from '../../src/common/base/writer.ts';
 import { Op } from '../../src/common/protocol/constants.ts';
 import type { PolicyDocument } from '../../src/common/protocol/policy.ts';
-import { encodeWrite, type Write } from '../../src/core/state/testing/commands.ts';
+import { encodeWrite, type Write } from '../../src/core/state/commands.test-helper.ts';
 import { type Frame, request } from '../../src/server/port/server.test-helper.ts';
 import type { HttpClient } from './http.test-helper.ts';
 import { type Client, digestOf, type TestRun } from './running-server.test-helper.ts';

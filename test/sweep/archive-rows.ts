@@ -2,7 +2,7 @@
 
 import { mkdirSync, readdirSync, renameSync } from 'node:fs';
 import { vi } from 'vitest';
-import { escapePath } from '../../src/common/base/testing/platform.test-helper.ts';
+import { escapePath } from '../../src/common/base/platform.test-helper.ts';
 import { connect } from '../../src/entry/client.ts';
 import { TestRun } from '../kit/running-server.test-helper.ts';
 import { until } from '../kit/waiting.test-helper.ts';

@@ -13,7 +13,7 @@ import {
 import { text } from 'node:stream/consumers';
 import { fileURLToPath } from 'node:url';
 import { beforeEach, expect, it, onTestFinished } from 'vitest';
-import { skipOnWindows } from '../../src/common/base/testing/platform.test-helper.ts';
+import { skipOnWindows } from '../../src/common/base/platform.test-helper.ts';
 import { createApp, SMALL_BATCHES } from './server-rows.ts';
 import { BIN } from './stops.ts';
 import { login, SweepTestbed } from './testbed.ts';

@@ -15,7 +15,7 @@ import { promisify } from 'node:util';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { runWithStdio } from '../../src/cli/stdio.test-helper.ts';
 import { Multi } from '../../src/client/multi.ts';
-import { escapePath } from '../../src/common/base/testing/platform.test-helper.ts';
+import { escapePath } from '../../src/common/base/platform.test-helper.ts';
 import { NodeDisk } from '../../src/common/io/node/disk.ts';
 import { deleteSubtree } from '../../src/common/subtree/delete.ts';
 import { copySubtree } from '../../src/common/subtree/write.ts';

@@ -1,7 +1,7 @@
 /** The commands of a take-over from ZooKeeper. */
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { DebianMachine, type Layout } from '../../src/cli/migration/debian/machine.test-helper.ts';
-import { escapePath } from '../../src/common/base/testing/platform.test-helper.ts';
+import { escapePath } from '../../src/common/base/platform.test-helper.ts';
 import { NodeDisk } from '../../src/common/io/node/disk.ts';
 import { TakeOverCancelWindow } from '../../src/server/runtime/seed/cancel.ts';
 import { writeMarker } from '../../src/server/storage/directory/marker.ts';

@@ -2,7 +2,7 @@ import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'n
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeEach, describe, expect, it } from 'vitest';
-import { skipUnlessLinux } from '../../src/common/base/testing/platform.test-helper.ts';
+import { skipUnlessLinux } from '../../src/common/base/platform.test-helper.ts';
 import { runJob } from '../../tools/ci/job.mjs';
 import { parseJobs, selectJobs } from '../../tools/ci/job-list.mjs';
 import { longestFirst, runQueue } from '../../tools/ci/queue.mjs';

@@ -1,7 +1,7 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { parseAst } from 'rolldown/parseAst';
 import { expect, it } from 'vitest';
-import { withSlashes } from '../../src/common/base/testing/platform.test-helper.ts';
+import { withSlashes } from '../../src/common/base/platform.test-helper.ts';
 
 // Follows calls within one file only, because following others needs the type checker.
 

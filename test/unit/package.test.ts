@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { rolldown } from 'rolldown';
 import { describe, expect, it } from 'vitest';
-import { withSlashes } from '../../src/common/base/testing/platform.test-helper.ts';
+import { withSlashes } from '../../src/common/base/platform.test-helper.ts';
 import * as node from '../../src/entry/client.ts';
 import * as browser from '../../src/entry/client-browser.ts';
 

@@ -2,7 +2,7 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { parseAst } from 'rolldown/parseAst';
 import { expect, it } from 'vitest';
-import { withSlashes } from '../../src/common/base/testing/platform.test-helper.ts';
+import { withSlashes } from '../../src/common/base/platform.test-helper.ts';
 
 const SRC = fileURLToPath(new URL('../../src/', import.meta.url));
 const PROGRAMS =

@@ -4,7 +4,7 @@ import { fileURLToPath } from 'node:url';
 import { parseAst } from 'rolldown/parseAst';
 import type { ESTree } from 'rolldown/utils';
 import { describe, expect, it } from 'vitest';
-import { withSlashes } from '../../src/common/base/testing/platform.test-helper.ts';
+import { withSlashes } from '../../src/common/base/platform.test-helper.ts';
 
 const SRC = fileURLToPath(new URL('../../src/', import.meta.url));
 const COLUMNS_MAX = 100;
@@ -32,13 +32,13 @@ const CORES = ['common/base', 'common/protocol', 'core'];
 const PURE = [
   ...CORES,
   'client/core',
-  'server/admin/health',
-  'server/port/service',
+  'server/health',
+  'server/health',
   'server/cluster/admission/election-plan.ts',
   'server/cluster/bootstrap/plan.ts',
   'server/cluster/lineage/service-plan.ts',
   'server/cluster/lineage/step.ts',
-  'server/cluster/reconciler/plan.ts',
+  'server/cluster/reconfig/plan.ts',
   'server/runtime/startup/plan.ts',
   'server/runtime/startup/plan-history.ts',
   'server/storage/undo/undo-plan.ts',

@@ -8,7 +8,7 @@ import { expect, it } from 'vitest';
 import { README_PARTS } from '../../bench/manual/pages.mjs';
 import { PARTS } from '../../bench/manual/parts.mjs';
 import { PUBLISHED } from '../../bench/slow/published.mjs';
-import { withSlashes } from '../../src/common/base/testing/platform.test-helper.ts';
+import { withSlashes } from '../../src/common/base/platform.test-helper.ts';
 import { listFiles } from '../../tools/ci/changes.mjs';
 import { parseJobs } from '../../tools/ci/job-list.mjs';
 import { planSearch } from '../../tools/ci/search-plan.mjs';

@@ -12,7 +12,7 @@ import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'v
 import { newDirectory, TestRun } from '../../../test/kit/running-server.test-helper.ts';
 import { until } from '../../../test/kit/waiting.test-helper.ts';
 import { unpackDirectory } from '../../../test/lib/packed-directory.mjs';
-import { escapePath, withSlashes } from '../../common/base/testing/platform.test-helper.ts';
+import { escapePath, withSlashes } from '../../common/base/platform.test-helper.ts';
 import { connect } from '../../entry/client.ts';
 import { Archive } from '../../server/archive/archive.ts';
 import { runWithStdio } from '../stdio.test-helper.ts';

@@ -13,15 +13,11 @@ import { Writable } from 'node:stream';
 import { afterAll, beforeAll, expect, it, onTestFinished, vi } from 'vitest';
 import { TestRun } from '../../../test/kit/running-server.test-helper.ts';
 import type { Client } from '../../client/client.ts';
-import {
-  escapePath,
-  expectMode,
-  skipOnWindows,
-} from '../../common/base/testing/platform.test-helper.ts';
+import { escapePath, expectMode, skipOnWindows } from '../../common/base/platform.test-helper.ts';
 import { Dialer } from '../../common/io/node/sockets/dialer.ts';
 import { connect } from '../../entry/client.ts';
 import { restore } from '../../server/datadir/restore.ts';
-import { TransactionLogBuilder } from '../../server/datadir/zookeeper/testing/history.ts';
+import { TransactionLogBuilder } from '../../server/datadir/zookeeper/history.test-helper.ts';
 import { TestCa } from '../../server/security/tls/certificates.test-helper.ts';
 import { offlineIo } from '../data-files/offline.ts';
 import { runWithStdio } from '../stdio.test-helper.ts';

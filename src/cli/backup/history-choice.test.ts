@@ -3,7 +3,7 @@ import { hostname } from 'node:os';
 import { beforeAll, expect, it } from 'vitest';
 import { newDirectory, TestRun } from '../../../test/kit/running-server.test-helper.ts';
 import { until } from '../../../test/kit/waiting.test-helper.ts';
-import { escapePath } from '../../common/base/testing/platform.test-helper.ts';
+import { escapePath } from '../../common/base/platform.test-helper.ts';
 import { connect } from '../../entry/client.ts';
 import { runWithStdio } from '../stdio.test-helper.ts';
 

@@ -14,7 +14,7 @@ import {
 import { resolve } from 'node:path';
 import { afterAll, beforeEach, expect, it, onTestFinished } from 'vitest';
 import { newDirectory, TestRun } from '../../../test/kit/running-server.test-helper.ts';
-import { skipOnWindows } from '../../common/base/testing/platform.test-helper.ts';
+import { skipOnWindows } from '../../common/base/platform.test-helper.ts';
 import { NodeDisk } from '../../common/io/node/disk.ts';
 import { recover } from '../../server/storage/storage.test-helper.ts';
 import { runWithStdio } from '../stdio.test-helper.ts';

@@ -12,7 +12,7 @@ import { syncBuiltinESMExports } from 'node:module';
 import { dirname } from 'node:path';
 import { afterAll, beforeEach, expect, it, onTestFinished, vi } from 'vitest';
 import { TestRun } from '../../../test/kit/running-server.test-helper.ts';
-import { skipOnWindows } from '../../common/base/testing/platform.test-helper.ts';
+import { skipOnWindows } from '../../common/base/platform.test-helper.ts';
 import { fs } from '../../common/io/node/files/file-calls.ts';
 
 const NFS_TYPE = 0x6969n;

@@ -14,7 +14,7 @@ import { createServer } from 'node:http';
 import { resolve } from 'node:path';
 import { afterAll, beforeAll, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { TestRun } from '../../../test/kit/running-server.test-helper.ts';
-import { escapePath, skipOnWindows } from '../../common/base/testing/platform.test-helper.ts';
+import { escapePath, skipOnWindows } from '../../common/base/platform.test-helper.ts';
 import { runWithStdio } from '../stdio.test-helper.ts';
 
 const START_EMPTY = /To start empty instead, move (.+) out of the data directory/;

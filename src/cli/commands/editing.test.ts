@@ -6,11 +6,7 @@ import { afterAll, afterEach, beforeEach, describe, expect, it, vi } from 'vites
 import { newDirectory } from '../../../test/kit/running-server.test-helper.ts';
 import { build, contents } from '../../../test/kit/subtree.test-helper.ts';
 import { until } from '../../../test/kit/waiting.test-helper.ts';
-import {
-  expectMode,
-  skipOnWindows,
-  splitWords,
-} from '../../common/base/testing/platform.test-helper.ts';
+import { expectMode, skipOnWindows, splitWords } from '../../common/base/platform.test-helper.ts';
 import { connect } from '../../entry/client.ts';
 import { startServer } from '../../entry/testing.ts';
 import { runWithStdio } from '../stdio.test-helper.ts';

@@ -10,7 +10,7 @@ import {
 } from 'node:fs';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { newDirectory, TestRun } from '../../../test/kit/running-server.test-helper.ts';
-import { escapePath } from '../../common/base/testing/platform.test-helper.ts';
+import { escapePath } from '../../common/base/platform.test-helper.ts';
 import { connect } from '../../entry/client.ts';
 import { previewExport } from '../../server/datadir/zookeeper/export-preview.ts';
 import { sample } from '../../server/datadir/zookeeper/reader.test-helper.ts';

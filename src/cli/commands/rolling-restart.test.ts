@@ -4,7 +4,7 @@ import { expect, it } from 'vitest';
 import { ensembleOf } from '../../../test/kit/ensemble.test-helper.ts';
 import { HTTP_LINES, HttpClient, startHttp } from '../../../test/kit/http.test-helper.ts';
 import { freePort } from '../../../test/kit/running-server.test-helper.ts';
-import { splitWords } from '../../common/base/testing/platform.test-helper.ts';
+import { splitWords } from '../../common/base/platform.test-helper.ts';
 import { runWithStdio } from '../stdio.test-helper.ts';
 
 const SLOW = { timeout: 30_000 };

@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs';
 import { expect, it, onTestFinished } from 'vitest';
 import { ensembleOf } from '../../../test/kit/ensemble.test-helper.ts';
 import { HTTP_LINES, HttpClient, startHttp } from '../../../test/kit/http.test-helper.ts';
-import { splitWords } from '../../common/base/testing/platform.test-helper.ts';
+import { splitWords } from '../../common/base/platform.test-helper.ts';
 import { connect } from '../../entry/client.ts';
 import { runWithStdio } from '../stdio.test-helper.ts';
 

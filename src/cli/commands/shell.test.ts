@@ -2,7 +2,7 @@ import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { PassThrough } from 'node:stream';
 import { afterAll, expect, it } from 'vitest';
 import { newDirectory, TestRun } from '../../../test/kit/running-server.test-helper.ts';
-import { escapePath } from '../../common/base/testing/platform.test-helper.ts';
+import { escapePath } from '../../common/base/platform.test-helper.ts';
 import { connect } from '../../entry/client.ts';
 import { startEnsemble, startServer } from '../../entry/testing.ts';
 import { createCertificates } from '../configuration/certs.ts';

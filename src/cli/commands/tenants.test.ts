@@ -4,7 +4,7 @@ import { expect, it, onTestFinished, vi } from 'vitest';
 import { startHttp } from '../../../test/kit/http.test-helper.ts';
 import { newDirectory, TestRun } from '../../../test/kit/running-server.test-helper.ts';
 import { httpAs, memberOf, RawSession } from '../../../test/kit/tenants.test-helper.ts';
-import { escapePath } from '../../common/base/testing/platform.test-helper.ts';
+import { escapePath } from '../../common/base/platform.test-helper.ts';
 import { CreateMode, Err, Op } from '../../common/protocol/constants.ts';
 import type { PolicyDocument } from '../../common/protocol/policy.ts';
 import { State } from '../../core/state/state.ts';

@@ -7,7 +7,7 @@ import { connect } from '../../entry/client.ts';
 import {
   TransactionLogBuilder,
   writeFiles,
-} from '../../server/datadir/zookeeper/testing/history.ts';
+} from '../../server/datadir/zookeeper/history.test-helper.ts';
 import { FENCE_NAME } from '../../server/storage/directory/zookeeper-fence.ts';
 import { runWithStdio } from '../stdio.test-helper.ts';
 

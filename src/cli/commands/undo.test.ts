@@ -11,7 +11,7 @@ import {
   raise,
   withholdExactWrites,
 } from '../../../test/kit/subtree.test-helper.ts';
-import { escapePath } from '../../common/base/testing/platform.test-helper.ts';
+import { escapePath } from '../../common/base/platform.test-helper.ts';
 import { connect } from '../../entry/client.ts';
 import { runWithStdio } from '../stdio.test-helper.ts';
 import { Kept } from '../terminal.test-helper.ts';

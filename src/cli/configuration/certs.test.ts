@@ -3,7 +3,7 @@ import { readdirSync, readFileSync, rmSync } from 'node:fs';
 import { Command } from 'commander';
 import { expect, it, onTestFinished } from 'vitest';
 import { newDirectory, TestRun } from '../../../test/kit/running-server.test-helper.ts';
-import { expectMode } from '../../common/base/testing/platform.test-helper.ts';
+import { expectMode } from '../../common/base/platform.test-helper.ts';
 import { connect } from '../../entry/client.ts';
 import { registerCerts } from '../commands/certs.ts';
 import { layOut } from '../ensemble/ensemble-files.ts';

@@ -1,7 +1,7 @@
 import { writeFileSync } from 'node:fs';
 import { expect, it, onTestFinished } from 'vitest';
 import { TestRun } from '../../../test/kit/running-server.test-helper.ts';
-import { escapePath } from '../../common/base/testing/platform.test-helper.ts';
+import { escapePath } from '../../common/base/platform.test-helper.ts';
 import { TestCa } from '../../server/security/tls/certificates.test-helper.ts';
 import { ExitCode, explain } from '../exit-code.ts';
 import { askWord } from './ask-word.ts';

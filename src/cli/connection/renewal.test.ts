@@ -2,7 +2,7 @@ import { copyFileSync, rmSync, writeFileSync } from 'node:fs';
 import { get } from 'node:https';
 import { expect, it, onTestFinished } from 'vitest';
 import { freePort, TestRun } from '../../../test/kit/running-server.test-helper.ts';
-import { escapePath } from '../../common/base/testing/platform.test-helper.ts';
+import { escapePath } from '../../common/base/platform.test-helper.ts';
 import { connect, open } from '../../entry/client.ts';
 import { EXPIRED, TestCa } from '../../server/security/tls/certificates.test-helper.ts';
 import { askWord } from './ask-word.ts';

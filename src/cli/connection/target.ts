@@ -2,7 +2,7 @@ import type { Client } from '../../client/client.ts';
 import type { ClientOptions } from '../../client/open.ts';
 import { errorOf } from '../../common/base/error-of.ts';
 import { readFile } from '../../common/io/node/process/machine.ts';
-import { adviceIfDeleted } from '../../server/port/service/lost-directory-advice.ts';
+import { adviceIfDeleted } from '../../server/health/lost-directory-advice.ts';
 import {
   type LocalAccess,
   localAccessPath,

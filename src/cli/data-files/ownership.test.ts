@@ -1,7 +1,7 @@
 import { chownSync, mkdirSync, readdirSync, statSync, writeFileSync } from 'node:fs';
 import { beforeEach, expect, it } from 'vitest';
 import { newDirectory } from '../../../test/kit/running-server.test-helper.ts';
-import { escapePath } from '../../common/base/testing/platform.test-helper.ts';
+import { escapePath } from '../../common/base/platform.test-helper.ts';
 import { runWithStdio } from '../stdio.test-helper.ts';
 
 const SERVICE = 1_234;

@@ -11,8 +11,8 @@ import {
 import { join } from 'node:path';
 import { afterEach, expect, it, vi } from 'vitest';
 import { newDirectory } from '../../../test/kit/running-server.test-helper.ts';
+import { escapePath } from '../../common/base/platform.test-helper.ts';
 import { shellWord } from '../../common/base/shell-word.ts';
-import { escapePath } from '../../common/base/testing/platform.test-helper.ts';
 import { createCertificates } from '../configuration/certs.ts';
 import { createProgram } from '../program.ts';
 import { runWithStdio } from '../stdio.test-helper.ts';

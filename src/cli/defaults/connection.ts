@@ -6,7 +6,7 @@ import { addressText } from '../../common/base/format.ts';
 import type { Peer } from '../../common/io/network.ts';
 import type { LoadedConfig } from '../../server/config/load.ts';
 import type { ServerConfig } from '../../server/config/server-config.ts';
-import { adviceIfDeleted } from '../../server/port/service/lost-directory-advice.ts';
+import { adviceIfDeleted } from '../../server/health/lost-directory-advice.ts';
 import { identityOf } from '../configuration/fingerprint.ts';
 import { loadWithoutMyid } from '../configuration/load-config.ts';
 import { isSameFile, refuseAmbiguousPaths } from '../configuration/relative-paths.ts';

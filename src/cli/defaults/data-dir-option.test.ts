@@ -2,8 +2,8 @@ import { cpSync, existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { afterEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { freePorts, newDirectory, TestRun } from '../../../test/kit/running-server.test-helper.ts';
+import { escapePath } from '../../common/base/platform.test-helper.ts';
 import { shellWord } from '../../common/base/shell-word.ts';
-import { escapePath } from '../../common/base/testing/platform.test-helper.ts';
 import { localAccessPath } from '../../server/runtime/local-access.ts';
 import { runWithStdio } from '../stdio.test-helper.ts';
 

@@ -10,8 +10,8 @@ import {
 import { join, relative } from 'node:path';
 import { afterEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { freePorts, newDirectory } from '../../../test/kit/running-server.test-helper.ts';
+import { escapePath } from '../../common/base/platform.test-helper.ts';
 import { shellWord } from '../../common/base/shell-word.ts';
-import { escapePath } from '../../common/base/testing/platform.test-helper.ts';
 import { silentLogger } from '../../common/io/logger.ts';
 import { startServer } from '../../entry/server.ts';
 import { encodeOperatorRequest } from '../../server/port/accept/operator-request.ts';

@@ -2,7 +2,7 @@ import { lookup } from 'node:dns/promises';
 import { readFileSync } from 'node:fs';
 import { errorOf } from '../../common/base/error-of.ts';
 import { bracketed } from '../../common/base/format.ts';
-import type { StopVerdict } from '../../server/admin/safe-to-stop.ts';
+import type { StopVerdict } from '../../server/health/ensemble/safe-to-stop.ts';
 import type { Observation, PodState, Workload } from './stop-plan.ts';
 
 const ACCOUNT = '/var/run/secrets/kubernetes.io/serviceaccount';

@@ -1,5 +1,9 @@
 import { describe, expect, it } from 'vitest';
-import { NOT_A_VOTER, type StopVerdict, unknownVerdict } from '../../server/admin/safe-to-stop.ts';
+import {
+  NOT_A_VOTER,
+  type StopVerdict,
+  unknownVerdict,
+} from '../../server/health/ensemble/safe-to-stop.ts';
 import { type Observation, type PodState, StopPlan, type Workload } from './stop-plan.ts';
 
 function verdictOf(code: StopVerdict['code'], ready: number[], down: number[] = []): StopVerdict {

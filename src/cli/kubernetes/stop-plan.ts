@@ -1,4 +1,4 @@
-import type { StopVerdict } from '../../server/admin/safe-to-stop.ts';
+import type { StopVerdict } from '../../server/health/ensemble/safe-to-stop.ts';
 
 export interface PodState {
   readonly ordinal: number;

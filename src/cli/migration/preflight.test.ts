@@ -1,12 +1,12 @@
 import { mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { expect, it, onTestFinished } from 'vitest';
-import { escapePath } from '../../common/base/testing/platform.test-helper.ts';
+import { escapePath } from '../../common/base/platform.test-helper.ts';
 import { NodeDisk } from '../../common/io/node/disk.ts';
 import {
   TransactionLogBuilder,
   writeFiles,
-} from '../../server/datadir/zookeeper/testing/history.ts';
+} from '../../server/datadir/zookeeper/history.test-helper.ts';
 import { loadProcessConfig } from '../configuration/load-config.ts';
 import { ran } from '../terminal.test-helper.ts';
 import { runPreflight } from './preflight.ts';

@@ -9,12 +9,12 @@ import {
 import { tmpdir, uptime } from 'node:os';
 import { dirname, join } from 'node:path';
 import { beforeEach, expect, it, onTestFinished } from 'vitest';
-import { skipUnlessLinux } from '../../common/base/testing/platform.test-helper.ts';
+import { skipUnlessLinux } from '../../common/base/platform.test-helper.ts';
 import { NodeDisk } from '../../common/io/node/disk.ts';
 import {
   TransactionLogBuilder,
   writeFiles,
-} from '../../server/datadir/zookeeper/testing/history.ts';
+} from '../../server/datadir/zookeeper/history.test-helper.ts';
 import { loadProcessConfig } from '../configuration/load-config.ts';
 import { ran } from '../terminal.test-helper.ts';
 import { runPreflight } from './preflight.ts';

@@ -4,7 +4,7 @@ import { Socket } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { skipUnlessLinux } from '../../common/base/testing/platform.test-helper.ts';
+import { skipUnlessLinux } from '../../common/base/platform.test-helper.ts';
 import { createLogger, type LoggingOptions, type ProcessLogger } from './logging.ts';
 
 let directory = '';

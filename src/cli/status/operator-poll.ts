@@ -4,7 +4,7 @@ import {
   type EnsemblePoll,
   lacksReport,
   type PolledMember,
-} from '../../server/admin/health/facts.ts';
+} from '../../server/health/ensemble/facts.ts';
 import type { OperatorHealth } from '../../server/runtime/operator/messages.ts';
 import { parseServer } from '../connection/server-address.ts';
 import type { AsOperator } from './as-operator.ts';

@@ -3,7 +3,11 @@ import { addressText } from '../../common/base/format.ts';
 import type { Peer } from '../../common/io/network.ts';
 import { isVoter, type NamedServer } from '../../common/protocol/ensemble-text.ts';
 import { isLoopbackHost, isWildcardHost } from '../../common/protocol/server-line.ts';
-import type { EnsemblePoll, PolledMember, ProbeResult } from '../../server/admin/health/facts.ts';
+import type {
+  EnsemblePoll,
+  PolledMember,
+  ProbeResult,
+} from '../../server/health/ensemble/facts.ts';
 import {
   field,
   isRefusal,

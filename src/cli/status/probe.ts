@@ -5,9 +5,9 @@ import { parseProperties } from '../../common/base/properties.ts';
 import type { Peer } from '../../common/io/network.ts';
 import { type EnsembleText, parseEnsemble } from '../../common/protocol/ensemble-text.ts';
 import { lostDirectoryIn } from '../../server/admin/four-letter/lost-directory.ts';
-import type { ProbeResult } from '../../server/admin/health/facts.ts';
-import type { HealthReport } from '../../server/admin/health/report.ts';
-import { HEALTHY, serviceState } from '../../server/port/service/state.ts';
+import type { ProbeResult } from '../../server/health/ensemble/facts.ts';
+import type { HealthReport } from '../../server/health/report.ts';
+import { HEALTHY, serviceState } from '../../server/health/service-state.ts';
 import type { OperatorHealth } from '../../server/runtime/operator/messages.ts';
 import { TLS_OPTIONS } from '../connection/missing-option.ts';
 

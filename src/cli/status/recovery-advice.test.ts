@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { healthText } from '../../server/admin/four-letter/health.ts';
 import { ENSEMBLE, STATUS, statusWith } from '../../server/admin/four-letter/words.test-helper.ts';
-import { REASONS } from '../../server/port/service/reasons.ts';
+import { REASONS } from '../../server/health/reasons.ts';
 import { pollEnsemble } from './poll.ts';
 import { reportOf } from './report.ts';
 

@@ -1,10 +1,10 @@
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { Quorums } from '../../core/paxos/quorum.ts';
-import { mostUrgent } from '../../server/admin/diagnosis.ts';
 import { healthText } from '../../server/admin/four-letter/health.ts';
 import { ENSEMBLE, STATUS, statusWith } from '../../server/admin/four-letter/words.test-helper.ts';
-import { failureTolerance } from '../../server/admin/health/tolerance.ts';
+import { mostUrgent } from '../../server/health/diagnosis.ts';
+import { failureTolerance } from '../../server/health/ensemble/tolerance.ts';
 import { pollEnsemble } from './poll.ts';
 import { reportOf, reportText } from './report.ts';
 

@@ -1,8 +1,8 @@
 import { addressText, bytesText } from '../../common/base/format.ts';
 import { printable } from '../../common/base/printable.ts';
-import { type Assessment, assess } from '../../server/admin/health/assess.ts';
-import { type EnsemblePoll, shortVersion } from '../../server/admin/health/facts.ts';
-import { missingReportsText } from '../../server/admin/health/missing-reports.ts';
+import { type Assessment, assess } from '../../server/health/ensemble/assess.ts';
+import { type EnsemblePoll, shortVersion } from '../../server/health/ensemble/facts.ts';
+import { missingReportsText } from '../../server/health/ensemble/missing-reports.ts';
 import { columns, paint } from '../terminal.ts';
 import { findingsText } from './findings-text.ts';
 

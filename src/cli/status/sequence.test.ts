@@ -7,7 +7,7 @@ import { connect } from '../../entry/client.ts';
 import {
   TransactionLogBuilder,
   writeFiles,
-} from '../../server/datadir/zookeeper/testing/history.ts';
+} from '../../server/datadir/zookeeper/history.test-helper.ts';
 import { runWithStdio } from '../stdio.test-helper.ts';
 
 const COUNTER = 2_000_000_000;

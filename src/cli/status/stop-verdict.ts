@@ -1,13 +1,13 @@
 import { addressText } from '../../common/base/format.ts';
 import type { Peer } from '../../common/io/network.ts';
-import { stopVerdictOf } from '../../server/admin/health/assess.ts';
+import { stopVerdictOf } from '../../server/health/ensemble/assess.ts';
 import {
   NOT_A_VOTER,
   STANDALONE,
   type StopVerdict,
   unknownVerdict,
   withRestartWarning,
-} from '../../server/admin/safe-to-stop.ts';
+} from '../../server/health/ensemble/safe-to-stop.ts';
 import { pollEnsemble } from './poll.ts';
 import type { StatusHost } from './probe.ts';
 

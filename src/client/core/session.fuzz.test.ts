@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { Prng } from '../../common/base/prng.ts';
-import { fuzzCount } from '../../common/base/testing/runs.test-helper.ts';
+import { fuzzCount } from '../../common/base/runs.test-helper.ts';
 import { Writer } from '../../common/base/writer.ts';
 import { Op } from '../../common/protocol/constants.ts';
 import { Call } from './call.ts';

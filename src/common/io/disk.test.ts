@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync, statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, describe, expect, test } from 'vitest';
-import { skipOnWindows } from '../base/testing/platform.test-helper.ts';
+import { skipOnWindows } from '../base/platform.test-helper.ts';
 import { type Disk, type DiskFile, isDiskError } from './disk.ts';
 import { SimDisk } from './memory/disk.ts';
 import { NodeDisk } from './node/disk.ts';

@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { DecodeError, Reader } from '../base/reader.ts';
-import { fuzzCount } from '../base/testing/runs.test-helper.ts';
+import { fuzzCount } from '../base/runs.test-helper.ts';
 import { Writer } from '../base/writer.ts';
 import { decodeRecord, encodeRecord } from './codec.ts';
 import { decodeReply, decodeRequest, encodeReply, encodeRequest, type Request } from './frames.ts';

@@ -2,8 +2,8 @@ import { describe, expect, it } from 'vitest';
 import { GOSSIP_CHUNK_BYTES, GOSSIP_EXCHANGE_REPLIES_MAX } from '../../common/base/limits.ts';
 import { frameBytes } from './codec.ts';
 import { GOSSIP_TUNING } from './options.ts';
-import { aliveFact, SingleNodeHarness, statusFact } from './testing/single-node.ts';
-import { idOf, metaOf } from './testing/world.ts';
+import { aliveFact, SingleNodeHarness, statusFact } from './single-node.test-helper.ts';
+import { idOf, metaOf } from './world.test-helper.ts';
 
 /** No probes are sent meanwhile. */
 const QUIET = { probeTicks: 1_000_000 };

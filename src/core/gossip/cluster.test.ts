@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
 import { Prng } from '../../common/base/prng.ts';
-import { GossipCluster, type GossipClusterOptions } from './testing/cluster.ts';
-import { measureFalseAlarms } from './testing/false-alarms.ts';
-import { measure } from './testing/measure.ts';
-import { LAN } from './testing/network.ts';
+import { GossipCluster, type GossipClusterOptions } from './cluster.test-helper.ts';
+import { measureFalseAlarms } from './false-alarms.test-helper.ts';
+import { measure } from './measure.test-helper.ts';
+import { LAN } from './network.test-helper.ts';
 
 function clusterOf(
   observers: number,

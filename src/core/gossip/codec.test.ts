@@ -2,13 +2,13 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { Prng } from '../../common/base/prng.ts';
 import { DecodeError, Reader } from '../../common/base/reader.ts';
-import { fuzzCount } from '../../common/base/testing/runs.test-helper.ts';
+import { fuzzCount } from '../../common/base/runs.test-helper.ts';
 import { countBytes, putCount, takeCount } from '../../common/base/varint.ts';
 import { Writer } from '../../common/base/writer.ts';
+import * as arbitrary from './arbitraries.test-helper.ts';
 import { decodeFrame, encodeFrame, frameBytes } from './codec.ts';
 import type { Fact, Meta } from './member.ts';
 import type { GossipMessage } from './messages.ts';
-import * as arbitrary from './testing/arbitraries.ts';
 
 const CLUSTER = 0x51554f4c;
 const A = '000102030405060708090a0b0c0d0e0f';

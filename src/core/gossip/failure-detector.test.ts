@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { GOSSIP_TUNING } from './options.ts';
-import { SingleNodeHarness, statusFact } from './testing/single-node.ts';
-import { idOf, metaOf } from './testing/world.ts';
+import { SingleNodeHarness, statusFact } from './single-node.test-helper.ts';
+import { idOf, metaOf } from './world.test-helper.ts';
 
 const { probeTicks, probeTimeoutTicks } = GOSSIP_TUNING;
 

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { SEED } from '../../../test/lib/seed.mjs';
-import { type RunOptions, run } from './testing/chaos.ts';
+import { type RunOptions, run } from './chaos.test-helper.ts';
 
 const COUNT = Number(process.env.QUOLL_FUZZ_COUNT ?? 10);
 /** The initial number of members in each run. 0 lets the seed choose from 2 to 40. */

@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
-import { NO_HASH } from '../paxos/testing/chain.ts';
+import { NO_HASH } from '../paxos/chain.test-helper.ts';
 import type { BroadcastEntry } from './entry.ts';
 import { LogTail, TAIL_LIMITS } from './log-tail.ts';
-import { someLog } from './testing/single-node.ts';
+import { someLog } from './single-node.test-helper.ts';
 
 const log = someLog(20, 100);
 const at = (slot: number): BroadcastEntry => log[slot - 1] as BroadcastEntry;

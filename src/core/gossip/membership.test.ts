@@ -3,8 +3,8 @@ import { describe, expect, it } from 'vitest';
 import { GOSSIP_MEMBERS_MAX, GOSSIP_TOMBSTONES_MAX } from '../../common/base/limits.ts';
 import { type Fact, STATUSES } from './member.ts';
 import { GOSSIP_TUNING } from './options.ts';
-import { aliveFact, SingleNodeHarness, statusFact } from './testing/single-node.ts';
-import { idOf, metaOf } from './testing/world.ts';
+import { aliveFact, SingleNodeHarness, statusFact } from './single-node.test-helper.ts';
+import { idOf, metaOf } from './world.test-helper.ts';
 
 const rumours = (...facts: Fact[]) => ({ type: 'rumours', facts }) as const;
 

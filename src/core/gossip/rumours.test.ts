@@ -2,9 +2,9 @@ import { describe, expect, it } from 'vitest';
 import { factBytes } from './codec-facts.ts';
 import type { Fact } from './member.ts';
 import { RumourQueue } from './rumours.ts';
+import { statusFact } from './single-node.test-helper.ts';
 import { Suspicion, suspicionTicks } from './suspicion.ts';
-import { statusFact } from './testing/single-node.ts';
-import { idOf } from './testing/world.ts';
+import { idOf } from './world.test-helper.ts';
 
 const ROOM = 10_000;
 

@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import { GOSSIP_EXCHANGE_REPLIES_MAX } from '../../common/base/limits.ts';
 import { GOSSIP_TUNING } from './options.ts';
-import { aliveFact, SingleNodeHarness, statusFact } from './testing/single-node.ts';
-import { idOf } from './testing/world.ts';
+import { aliveFact, SingleNodeHarness, statusFact } from './single-node.test-helper.ts';
+import { idOf } from './world.test-helper.ts';
 
 /** Steps of 4, 20 and 100 ticks from an odd tick never land on a multiple of a period. */
 describe.each([3, 19, 99])('a member that stalls for %i ticks before every tick', (missed) => {

@@ -3,8 +3,8 @@ import { GOSSIP_CHUNK_BYTES, GOSSIP_FLOW_BYTES } from '../../common/base/limits.
 import type { BroadcastEntry } from './entry.ts';
 import type { GossipMessage } from './messages.ts';
 import { GOSSIP_TUNING } from './options.ts';
-import { aliveFact, SingleNodeHarness, someLog } from './testing/single-node.ts';
-import { idOf, metaOf } from './testing/world.ts';
+import { aliveFact, SingleNodeHarness, someLog } from './single-node.test-helper.ts';
+import { idOf, metaOf } from './world.test-helper.ts';
 
 /** Nothing but the log: no probe, no exchange, no new link in between. */
 const QUIET = { probeTicks: 1e9, exchangeTicks: 1e9, refreshTicks: 1e9 };

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { NO_BALLOT } from './ballot.ts';
+import { NO_HASH } from './chain.test-helper.ts';
 import { ballot, endOf, FIVE, following, part, Solo } from './solo.test-helper.ts';
-import { NO_HASH } from './testing/chain.ts';
 
 /** Server 3 in a round above that of the leader, server 2. */
 const RIVAL = { ballot: ballot(2, 3) };

@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { SEED } from '../../../test/lib/seed.mjs';
 import { Prng } from '../../common/base/prng.ts';
 import { DecodeError, Reader } from '../../common/base/reader.ts';
-import { fuzzCount } from '../../common/base/testing/runs.test-helper.ts';
+import { fuzzCount } from '../../common/base/runs.test-helper.ts';
 import { Writer } from '../../common/base/writer.ts';
 import { decodeMessage, encodeMessage, putEntries, REUSED_CRC_BYTES_MIN } from './codec.ts';
 import type { Message } from './messages.ts';

@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { NO_HASH } from './chain.test-helper.ts';
 import {
   ballot,
   callsOf,
@@ -11,7 +12,6 @@ import {
   type Setup,
   Solo,
 } from './solo.test-helper.ts';
-import { NO_HASH } from './testing/chain.ts';
 
 /** Server 3 in a round above that of the leader, server 2. */
 const RIVAL = { ballot: ballot(2, 3) };

@@ -2,11 +2,11 @@ import { expect, it } from 'vitest';
 import type { Anchor } from '../../common/base/anchor.ts';
 import { Writer } from '../../common/base/writer.ts';
 import { NO_BALLOT } from './ballot.ts';
+import { NO_HASH, testChain, testCrc } from './chain.test-helper.ts';
 import { beginStopSign, type Configuration } from './configuration.ts';
 import { type Entry, EntryKind } from './entry.ts';
 import { Paxos } from './paxos.ts';
-import { NO_HASH, testChain, testCrc } from './testing/chain.ts';
-import { singleNodeOptions } from './testing/single-node.ts';
+import { singleNodeOptions } from './single-node.test-helper.ts';
 
 const voters = [1, 2, 3].map((id) => ({ id, weight: 1, group: 0 }));
 const quorums = { voters, electionSize: 0, writeSize: 0, hierarchical: false };

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
+import { testChain, testCrc } from './chain.test-helper.ts';
 import { chainEntries } from './entry.ts';
 import { part } from './solo.test-helper.ts';
-import { testChain, testCrc } from './testing/chain.ts';
 
 it('entries that leave a gap are refused, even if their hashes fit', () => {
   const { after, entries, hash } = part('ab', 'c');

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
+import { testChain } from './chain.test-helper.ts';
+import { singleNodeOptions } from './single-node.test-helper.ts';
 import type { PaxosRole } from './status.ts';
-import { testChain } from './testing/chain.ts';
-import { singleNodeOptions } from './testing/single-node.ts';
 import { IDS, running, Trio } from './trio.test-helper.ts';
 
 const ELECTION_TICKS = singleNodeOptions(testChain).electionTicks;

@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import { SLOTS_RETAINED_MAX } from '../../common/base/limits.ts';
+import { NO_HASH } from './chain.test-helper.ts';
 import { EntryKind } from './entry.ts';
 import { ballot, campaigning, FIVE, leading, PATIENT, Solo } from './solo.test-helper.ts';
-import { NO_HASH } from './testing/chain.ts';
 
 describe('a new leader', () => {
   it('is not open before its opening is decided', () => {

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { Quorums } from './quorum.ts';
-import { runScript } from './testing/script.ts';
+import { runScript } from './script.test-helper.ts';
 
 /** Runs commands from a cluster whose first opening is decided; returns what they lead to. */
 function following(cluster: string, commands: string): string {

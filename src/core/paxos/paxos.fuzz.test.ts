@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { SEED } from '../../../test/lib/seed.mjs';
-import { fuzzCount } from '../../common/base/testing/runs.test-helper.ts';
-import { EPISODES, run } from './testing/chaos.ts';
+import { fuzzCount } from '../../common/base/runs.test-helper.ts';
+import { EPISODES, run } from './chaos.test-helper.ts';
 
 const COUNT = fuzzCount(2_000);
 /** They take five times as long as others. */

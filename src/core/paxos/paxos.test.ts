@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { NO_HASH } from './chain.test-helper.ts';
 import { EntryKind } from './entry.ts';
 import { NO_OUTPUT } from './output.ts';
 import {
@@ -15,7 +16,6 @@ import {
   Solo,
   stopSignOf,
 } from './solo.test-helper.ts';
-import { NO_HASH } from './testing/chain.ts';
 
 /** Server 3 in round 2, with the decided opening of `leading`. */
 const RIVAL = { ballot: ballot(2, 3), decided: 1 };

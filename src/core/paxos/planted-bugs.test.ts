@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { findBug, PLANTED_BUGS } from './testing/planted-bugs.ts';
+import { findBug, PLANTED_BUGS } from './planted-bugs.test-helper.ts';
 
 describe('planted bugs', () => {
   it.each(PLANTED_BUGS)('finds that $name', (bug) => {

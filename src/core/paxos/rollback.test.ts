@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
 import { NO_BALLOT } from './ballot.ts';
+import { testChain } from './chain.test-helper.ts';
 import { EntryKind } from './entry.ts';
 import { Paxos } from './paxos.ts';
-import { testChain } from './testing/chain.ts';
-import { singleNodeOptions } from './testing/single-node.ts';
+import { singleNodeOptions } from './single-node.test-helper.ts';
 import { IDS, running, Trio } from './trio.test-helper.ts';
 import { hasGoneBack } from './watermark.ts';
 

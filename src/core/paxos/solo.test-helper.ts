@@ -1,6 +1,7 @@
 import type { Anchor } from '../../common/base/anchor.ts';
 import { Writer } from '../../common/base/writer.ts';
 import { type Ballot, NO_BALLOT } from './ballot.ts';
+import { NO_HASH, testChain, testCrc } from './chain.test-helper.ts';
 import { beginStopSign, type Configuration } from './configuration.ts';
 import type { Election } from './election.ts';
 import { type Entry, EntryKind } from './entry.ts';
@@ -10,8 +11,7 @@ import { Paxos } from './paxos.ts';
 import type { PaxosOptions, PaxosState } from './paxos-state.ts';
 import type { FollowerProgress } from './progress.ts';
 import type { QuorumSpec } from './quorum.ts';
-import { NO_HASH, testChain, testCrc } from './testing/chain.ts';
-import { singleNodeOptions } from './testing/single-node.ts';
+import { singleNodeOptions } from './single-node.test-helper.ts';
 
 export const FIVE: readonly number[] = [1, 2, 3, 4, 5];
 /** With it the timeouts adapt. */

@@ -1,6 +1,7 @@
 import { expect } from 'vitest';
 import { Reader } from '../../common/base/reader.ts';
 import { Writer } from '../../common/base/writer.ts';
+import { testChain } from './chain.test-helper.ts';
 import { decodeMessage, encodeMessage } from './codec.ts';
 import { type Entry, EntryKind } from './entry.ts';
 import { decodeHardState, encodeHardState, type HardState } from './hard-state.ts';
@@ -8,8 +9,7 @@ import type { Envelope } from './messages.ts';
 import { NO_OUTPUT } from './output.ts';
 import { Paxos } from './paxos.ts';
 import type { QuorumSpec } from './quorum.ts';
-import { testChain } from './testing/chain.ts';
-import { singleNodeOptions } from './testing/single-node.ts';
+import { singleNodeOptions } from './single-node.test-helper.ts';
 import type { Watermark } from './watermark.ts';
 
 export const IDS: readonly number[] = [1, 2, 3];

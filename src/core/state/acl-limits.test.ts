@@ -6,9 +6,9 @@ import { Err, Op, Perm } from '../../common/protocol/constants.ts';
 import { decodeMultiReply } from '../../common/protocol/multi.ts';
 import { Acl } from './acl.ts';
 import { permits } from './acl-rules.ts';
+import type { Entry, Write } from './commands.test-helper.ts';
+import { Harness, type HarnessClient } from './harness.test-helper.ts';
 import { Identities } from './identities.ts';
-import type { Entry, Write } from './testing/commands.ts';
-import { Harness, type HarnessClient } from './testing/harness.ts';
 
 function start(nameLength: number): { h: Harness; c: HarnessClient } {
   const h = new Harness();

@@ -5,8 +5,8 @@ import { Perm } from '../../common/protocol/constants.ts';
 import { Acl, AclTable, decodeStoredAcl } from './acl.ts';
 import { type AclClaim, expandAcl, permits, visibleEntries } from './acl-rules.ts';
 import { CommandFlag } from './command.ts';
+import { Harness } from './harness.test-helper.ts';
 import { ANY_SASL_USER, Identities } from './identities.ts';
-import { Harness } from './testing/harness.ts';
 
 const ALICE = { scheme: 'digest', id: 'alice:hash' };
 const IP = { scheme: 'ip', id: '10.1.2.3' };

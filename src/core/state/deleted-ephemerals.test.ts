@@ -2,12 +2,12 @@ import { describe, expect, it } from 'vitest';
 import { Reader } from '../../common/base/reader.ts';
 import { CreateMode, Op } from '../../common/protocol/constants.ts';
 import { CommandKind } from './command.ts';
+import { encodeCommand, encodeWrite } from './commands.test-helper.ts';
+import { copyBySnapshot, Harness, type HarnessClient } from './harness.test-helper.ts';
 import { StateLoader } from './loader.ts';
 import type { ApplyOutcome } from './outcome.ts';
 import { SnapshotAbandonedError } from './snapshot.ts';
 import { State } from './state.ts';
-import { encodeCommand, encodeWrite } from './testing/commands.ts';
-import { copyBySnapshot, Harness, type HarnessClient } from './testing/harness.ts';
 
 const MIB = 2 ** 20;
 const SEED = [1, 2] as const;

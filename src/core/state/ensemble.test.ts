@@ -3,10 +3,6 @@ import { Reader } from '../../common/base/reader.ts';
 import { Writer } from '../../common/base/writer.ts';
 import { Err } from '../../common/protocol/constants.ts';
 import { CommandKind } from './command.ts';
-import { FeatureLevelError, LEVEL_SUPPORTED } from './ensemble.ts';
-import { StateLoader } from './loader.ts';
-import { decodeMembership, encodeMembership, membershipToQuorumSpec } from './membership.ts';
-import { ApplyVerdict } from './outcome.ts';
 import {
   agesBody,
   GENESIS_TEXT,
@@ -14,8 +10,12 @@ import {
   genesisMembership,
   identityOf,
   openEpochBody,
-} from './testing/commands.ts';
-import { copyBySnapshot, Harness, type Result, stateAt } from './testing/harness.ts';
+} from './commands.test-helper.ts';
+import { FeatureLevelError, LEVEL_SUPPORTED } from './ensemble.ts';
+import { copyBySnapshot, Harness, type Result, stateAt } from './harness.test-helper.ts';
+import { StateLoader } from './loader.ts';
+import { decodeMembership, encodeMembership, membershipToQuorumSpec } from './membership.ts';
+import { ApplyVerdict } from './outcome.ts';
 
 const EPOCH = 2 ** 32;
 const CONFIG = '/zookeeper/config';

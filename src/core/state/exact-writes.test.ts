@@ -2,8 +2,8 @@ import { describe, expect, it } from 'vitest';
 import { Err, Op } from '../../common/protocol/constants.ts';
 import { ERR_GUARDED, GuardAction, NO_VERSION } from '../../common/protocol/exact.ts';
 import { LEVEL_SUPPORTED, Level } from './ensemble.ts';
+import { copyBySnapshot, Harness, type HarnessClient, stateAt } from './harness.test-helper.ts';
 import { Identities } from './identities.ts';
-import { copyBySnapshot, Harness, type HarnessClient, stateAt } from './testing/harness.ts';
 
 const ALICE = [{ perms: 31, scheme: 'digest', id: 'alice:hash' }];
 

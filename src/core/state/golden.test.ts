@@ -4,9 +4,9 @@ import { describe, expect, it } from 'vitest';
 import { Reader } from '../../common/base/reader.ts';
 import { CommandHeader, CommandKind } from './command.ts';
 import { LEVEL_SUPPORTED, Level } from './ensemble.ts';
-import { fromHex, goldenCommands, goldenLine } from './testing/golden.ts';
-import { Harness, stateAt } from './testing/harness.ts';
-import { REPLAY_RULES, recordRule, replayRule } from './testing/rule-logs.ts';
+import { fromHex, goldenCommands, goldenLine } from './golden.test-helper.ts';
+import { Harness, stateAt } from './harness.test-helper.ts';
+import { REPLAY_RULES, recordRule, replayRule } from './rule-logs.test-helper.ts';
 
 const LEVELS = Array.from({ length: LEVEL_SUPPORTED }, (_, i) => i + 1);
 

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
+import { Harness } from './harness.test-helper.ts';
 import { State } from './state.ts';
-import { Harness } from './testing/harness.ts';
 
 const MIB = 2 ** 20;
 const DATA = 'x'.repeat(MIB / 4);

@@ -5,7 +5,7 @@ import { Err, Op, Perm } from '../../common/protocol/constants.ts';
 import { decodeMultiReply } from '../../common/protocol/multi.ts';
 import { TRAITS } from '../../common/protocol/traits.ts';
 import { FeatureLevelError, LEVEL_SUPPORTED, Level } from './ensemble.ts';
-import { Harness, stateAt } from './testing/harness.ts';
+import { Harness, stateAt } from './harness.test-helper.ts';
 
 function start(level = LEVEL_SUPPORTED) {
   const harness = new Harness(stateAt(level));

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { crc32 } from '../../common/base/crc32.ts';
 import { Op } from '../../common/protocol/constants.ts';
-import { copyBySnapshot, Harness } from './testing/harness.ts';
+import { copyBySnapshot, Harness } from './harness.test-helper.ts';
 
 it('digests large values natively, with the same result and a few megabytes at a time', () => {
   const [plain, native] = [new Harness(), new Harness()];

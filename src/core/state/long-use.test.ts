@@ -1,11 +1,11 @@
 import { expect, test } from 'vitest';
+import { censusOf, growingTables } from '../../common/base/census.test-helper.ts';
 import { Prng } from '../../common/base/prng.ts';
-import { censusOf, growingTables } from '../../common/base/testing/census.ts';
 import { CreateMode, Op, Perm } from '../../common/protocol/constants.ts';
+import type { Entry, Write } from './commands.test-helper.ts';
+import { copyBySnapshot, Harness, type HarnessClient } from './harness.test-helper.ts';
 import { Identities } from './identities.ts';
 import { StateLoader } from './loader.ts';
-import type { Entry, Write } from './testing/commands.ts';
-import { copyBySnapshot, Harness, type HarnessClient } from './testing/harness.ts';
 
 const ROUNDS = 32;
 const SLICES_PER_ROUND = 6;

@@ -1,22 +1,22 @@
 import { isDeepStrictEqual } from 'node:util';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { sampleOf } from '../../common/base/testing/runs.test-helper.ts';
+import { sampleOf } from '../../common/base/runs.test-helper.ts';
 import { utf8Encode } from '../../common/base/utf8.ts';
 import { Writer } from '../../common/base/writer.ts';
 import { Err, Op } from '../../common/protocol/constants.ts';
+import { commandOf, encodePlain, type Intent, intent } from './arbitraries.test-helper.ts';
 import { CommandFlag, CommandKind } from './command.ts';
+import { dumpModel, dumpState } from './dump.test-helper.ts';
 import { LEVEL_SUPPORTED } from './ensemble.ts';
+import { copyBySnapshot, decode, Harness, type Result, stateAt } from './harness.test-helper.ts';
 import { Identities } from './identities.ts';
 import { StateLoader } from './loader.ts';
+import { Model } from './model.test-helper.ts';
+import type { PlainCommand } from './model-parts.test-helper.ts';
+import { ModelPolicy } from './model-policy.test-helper.ts';
 import { ApplyVerdict } from './outcome.ts';
-import { commandOf, encodePlain, type Intent, intent } from './testing/arbitraries.ts';
-import { dumpModel, dumpState } from './testing/dump.ts';
-import { copyBySnapshot, decode, Harness, type Result, stateAt } from './testing/harness.ts';
-import { Model } from './testing/model.ts';
-import type { PlainCommand } from './testing/model-parts.ts';
-import { ModelPolicy } from './testing/model-policy.ts';
-import { policy } from './testing/policy-arbitraries.ts';
+import { policy } from './policy-arbitraries.test-helper.ts';
 
 /** Every property starts with two open sessions, so that most writes mean something. */
 const OPENINGS: readonly Partial<Intent>[] = [1, 2].map((session) => ({

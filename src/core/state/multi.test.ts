@@ -3,8 +3,8 @@ import { Reader } from '../../common/base/reader.ts';
 import { Err, Op } from '../../common/protocol/constants.ts';
 import { decodeMultiReply, type MultiResult } from '../../common/protocol/multi.ts';
 import { CommandKind } from './command.ts';
-import type { Write } from './testing/commands.ts';
-import { Harness, type HarnessClient, type Result } from './testing/harness.ts';
+import type { Write } from './commands.test-helper.ts';
+import { Harness, type HarnessClient, type Result } from './harness.test-helper.ts';
 
 function start(): { h: Harness; c: HarnessClient } {
   const h = new Harness();

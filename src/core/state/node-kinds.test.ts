@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { utf8Decode } from '../../common/base/utf8.ts';
 import { Err, Op } from '../../common/protocol/constants.ts';
 import { CommandFlag } from './command.ts';
-import { decode, Harness, type HarnessClient } from './testing/harness.ts';
+import { decode, Harness, type HarnessClient } from './harness.test-helper.ts';
 
 function start(flags: number = CommandFlag.extendedTypes): { h: Harness; c: HarnessClient } {
   const h = new Harness();

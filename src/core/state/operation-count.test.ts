@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { Op } from '../../common/protocol/constants.ts';
-import { Harness } from './testing/harness.ts';
+import { Harness } from './harness.test-helper.ts';
 
 const EPHEMERAL = 1;
 const creates = (flags: number) =>

@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
 import { Err, Op } from '../../common/protocol/constants.ts';
 import { CommandFlag } from './command.ts';
+import type { Entry } from './commands.test-helper.ts';
+import { decode, Harness, type HarnessClient, type Result } from './harness.test-helper.ts';
 import { Identities } from './identities.ts';
-import type { Entry } from './testing/commands.ts';
-import { decode, Harness, type HarnessClient, type Result } from './testing/harness.ts';
 
 const INT_MAX = 2_147_483_647;
 const READ_ONLY: Entry[] = [{ perms: 1, scheme: 'world', id: 'anyone' }];

@@ -3,8 +3,8 @@ import { describe, expect, it, vi } from 'vitest';
 import { utf8Encode } from '../../common/base/utf8.ts';
 import { Err, Op } from '../../common/protocol/constants.ts';
 import { CommandFlag } from './command.ts';
+import { copyBySnapshot, Harness, type HarnessClient } from './harness.test-helper.ts';
 import { parseQuota } from './quota-text.ts';
-import { copyBySnapshot, Harness, type HarnessClient } from './testing/harness.ts';
 
 function start(limits = 'count=-1,bytes=-1'): { h: Harness; c: HarnessClient } {
   const h = new Harness();

@@ -8,10 +8,6 @@ import { Writer } from '../../common/base/writer.ts';
 import { encodeRecord } from '../../common/protocol/codec.ts';
 import { Err, Op } from '../../common/protocol/constants.ts';
 import { CommandFlag, CommandKind } from './command.ts';
-import { LEVEL_SUPPORTED } from './ensemble.ts';
-import { withIdentities } from './ensemble-commands.ts';
-import { Identities } from './identities.ts';
-import { evaluateReconfig, type ReconfigPlan } from './reconfig.ts';
 import {
   encodeCommand,
   GENESIS_TEXT,
@@ -19,8 +15,18 @@ import {
   genesisMembership,
   identityOf,
   openEpochBody,
-} from './testing/commands.ts';
-import { decode, Harness, type HarnessClient, type Result, stateAt } from './testing/harness.ts';
+} from './commands.test-helper.ts';
+import { LEVEL_SUPPORTED } from './ensemble.ts';
+import { withIdentities } from './ensemble-commands.ts';
+import {
+  decode,
+  Harness,
+  type HarnessClient,
+  type Result,
+  stateAt,
+} from './harness.test-helper.ts';
+import { Identities } from './identities.ts';
+import { evaluateReconfig, type ReconfigPlan } from './reconfig.ts';
 
 const EPOCH = 2 ** 32;
 const CONFIG = '/zookeeper/config';

@@ -2,9 +2,9 @@ import { describe, expect, it } from 'vitest';
 import { utf8Encode } from '../../common/base/utf8.ts';
 import { Err, Op } from '../../common/protocol/constants.ts';
 import { CommandKind } from './command.ts';
+import { encodeWrite, openingBody } from './commands.test-helper.ts';
+import { copyBySnapshot, Harness, type HarnessClient, stateAt } from './harness.test-helper.ts';
 import { ApplyVerdict } from './outcome.ts';
-import { encodeWrite, openingBody } from './testing/commands.ts';
-import { copyBySnapshot, Harness, type HarnessClient, stateAt } from './testing/harness.ts';
 
 const COUNTER_MAX = 0xffff_ffff;
 const EPOCH = 2 ** 32;

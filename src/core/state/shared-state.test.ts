@@ -6,11 +6,11 @@ import { encodePolicy } from '../../common/protocol/policy.ts';
 import { Acl, AclTable } from './acl.ts';
 import { permits } from './acl-rules.ts';
 import { CommandFlag } from './command.ts';
+import { Harness } from './harness.test-helper.ts';
 import { Identities } from './identities.ts';
 import { IdentitiesCache } from './identities-cache.ts';
 import { LostPermissionsCache } from './policy/lost-permissions.ts';
 import { Policy, type Tenant } from './policy/policy.ts';
-import { Harness } from './testing/harness.ts';
 
 const user = (id: string, scheme = 'sasl') => new Identities([{ scheme, id }]);
 const entry = (id: string, scheme = 'sasl') => ({ perms: Perm.all, scheme, id });

@@ -1,10 +1,10 @@
 import { describe, expect, it } from 'vitest';
 import { DecodeError } from '../../common/base/reader.ts';
 import { Op } from '../../common/protocol/constants.ts';
+import { dumpState } from './dump.test-helper.ts';
+import { copyBySnapshot, Harness, type HarnessClient } from './harness.test-helper.ts';
 import { StateLoader } from './loader.ts';
 import type { State } from './state.ts';
-import { dumpState } from './testing/dump.ts';
-import { copyBySnapshot, Harness, type HarnessClient } from './testing/harness.ts';
 
 const SEED = [3, 4] as const;
 const NODES = 3_000;

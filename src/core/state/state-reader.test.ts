@@ -6,10 +6,10 @@ import { Writer } from '../../common/base/writer.ts';
 import { Err, Op } from '../../common/protocol/constants.ts';
 import { decodeMultiReply } from '../../common/protocol/multi.ts';
 import { CommandFlag } from './command.ts';
+import { type Entry, encodeWrite, type Write } from './commands.test-helper.ts';
+import { decode, Harness, type HarnessClient } from './harness.test-helper.ts';
 import { Identities } from './identities.ts';
 import type { State } from './state.ts';
-import { type Entry, encodeWrite, type Write } from './testing/commands.ts';
-import { decode, Harness, type HarnessClient } from './testing/harness.ts';
 
 const NOBODY = { identities: Identities.none, tenant: null, flags: 0, refused() {} };
 

@@ -5,9 +5,9 @@ import { Reader } from '../../common/base/reader.ts';
 import { Writer } from '../../common/base/writer.ts';
 import { Op } from '../../common/protocol/constants.ts';
 import { CommandHeader, CommandKind } from './command.ts';
+import { Harness, type HarnessClient, type Result, resultOf } from './harness.test-helper.ts';
 import { Identities } from './identities.ts';
 import type { ReadCaller } from './state-reader.ts';
-import { Harness, type HarnessClient, type Result, resultOf } from './testing/harness.ts';
 
 const ANYONE: ReadCaller = { identities: Identities.none, tenant: null, flags: 0, refused() {} };
 

@@ -1,9 +1,9 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { Reader } from '../../common/base/reader.ts';
-import { sampleOf } from '../../common/base/testing/runs.test-helper.ts';
+import { sampleOf } from '../../common/base/runs.test-helper.ts';
 import { Op } from '../../common/protocol/constants.ts';
-import { encodeWrite, type Write } from './testing/commands.ts';
+import { encodeWrite, type Write } from './commands.test-helper.ts';
 import { wellFormedWrite } from './write-request.ts';
 
 const WRITES: readonly Write[] = [

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { SimClock } from '../../common/io/memory/clock.ts';
-import { HEALTHY, serviceState } from '../port/service/state.ts';
+import { HEALTHY, serviceState } from '../health/service-state.ts';
 import { divergentData, frequentElections, lowDescriptors } from './alert-conditions.ts';
 import { certificateExpiry } from './certificate-expiry.ts';
 

@@ -1,8 +1,8 @@
 // Notes for the alerts that Prometheus computes from other metrics than `quoll_reason`.
 
 import type { Clock } from '../../common/io/clock.ts';
-import { ALERT_THRESHOLDS } from '../port/service/alert-thresholds.ts';
-import type { Condition, ConditionSource } from '../port/service/state.ts';
+import { ALERT_THRESHOLDS } from '../health/alert-thresholds.ts';
+import type { Condition, ConditionSource } from '../health/service-state.ts';
 import type { ProcessStatus } from './process-status.ts';
 
 const ELECTIONS_MAX = ALERT_THRESHOLDS.elections;

@@ -1,5 +1,5 @@
 import type { Clock } from '../../common/io/clock.ts';
-import type { Condition } from '../port/service/state.ts';
+import type { Condition } from '../health/service-state.ts';
 
 /** The repair takes seconds, but an operator must learn of it to replace the disk. */
 const REPORTED_FOR_MS = 24 * 3_600_000;

@@ -5,9 +5,9 @@ import { membershipText } from '../../core/state/membership.ts';
 import type { AdmissionStatus } from '../cluster/admission/status.ts';
 import { lineDifferences } from '../cluster/bootstrap/texts.ts';
 import type { EnsembleConfig } from '../config/server-config.ts';
+import type { Diagnosis } from '../health/diagnosis.ts';
 import type { Replica } from '../replica/replica.ts';
 import type { ReplicaStats } from '../replica/stats.ts';
-import type { Diagnosis } from './diagnosis.ts';
 import type { FollowerStatus, ServerMode } from './status.ts';
 
 export interface EnsembleSource {

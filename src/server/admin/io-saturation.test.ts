@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import type { LoopLoad } from '../../common/io/loop-load.ts';
 import { SimClock } from '../../common/io/memory/clock.ts';
-import { REASONS } from '../port/service/reasons.ts';
+import { REASONS } from '../health/reasons.ts';
 import { ioSaturation } from './io-saturation.ts';
 
 const SATURATED = { busy: 0.99, kernel: 0.6, freeCores: 2.5, perSecond: 50_000 };

@@ -1,6 +1,6 @@
 import type { Clock } from '../../common/io/clock.ts';
 import { LOOP_SATURATED, type LoopLoad } from '../../common/io/loop-load.ts';
-import type { ConditionSource } from '../port/service/state.ts';
+import type { ConditionSource } from '../health/service-state.ts';
 
 /** Long enough for an operator to see it after the peak. */
 const SHOWN_MS = 300_000;

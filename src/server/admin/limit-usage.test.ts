@@ -1,13 +1,13 @@
 import { expect, it } from 'vitest';
 import { silentLogger } from '../../common/io/logger.ts';
 import { SimClock } from '../../common/io/memory/clock.ts';
-import { LIMITS } from '../port/service/limits.ts';
-import { HEALTHY, serviceState } from '../port/service/state.ts';
+import { LIMITS } from '../health/limits.ts';
+import { ServiceStateLogger } from '../health/service-log.ts';
+import { HEALTHY, serviceState } from '../health/service-state.ts';
 import { TestServer } from '../port/test-server.test-helper.ts';
 import { oldestOfBusiestAddress } from './http/busiest-address.ts';
 import { ConcurrencyLimit } from './http/concurrency-limit.ts';
 import { clientPortUsage, type LimitUsage, LimitUsageMonitor } from './limit-usage.ts';
-import { ServiceStateLogger } from './service-log.ts';
 
 it('a limit is reported and logged before it is reached, and for a minute after a refusal', () => {
   const clock = new SimClock();

@@ -1,9 +1,9 @@
 import { ACLS_BYTES_MAX, GUARD_CLIENT_SHARE, GUARDS_MAX } from '../../common/base/limits.ts';
 import type { Clock } from '../../common/io/clock.ts';
 import type { TlsStatus } from '../../common/io/transport-security.ts';
+import { LIMITS, type LimitName } from '../health/limits.ts';
+import type { Condition } from '../health/service-state.ts';
 import type { ServerContext } from '../port/context.ts';
-import { LIMITS, type LimitName } from '../port/service/limits.ts';
-import type { Condition } from '../port/service/state.ts';
 
 /** A limit counts as reached for this long after a refusal, so that a poll does not miss it. */
 const FULL_FOR_MS = 60_000;

@@ -9,8 +9,11 @@ import type { TransportSecurity } from '../../common/io/transport-security.ts';
 import type { ArchiveStatus } from '../archive/upload/archiver.ts';
 import type { SessionLookup } from '../cluster/session-lookup.ts';
 import type { EnsembleConfig, ServerConfig } from '../config/server-config.ts';
-import type { Connection } from '../port/connection.ts';
-import type { ServerContext } from '../port/context.ts';
+import { ConditionSampler } from '../health/condition-sampler.ts';
+import { type Diagnosis, mostUrgent } from '../health/diagnosis.ts';
+import type { EnsemblePoll } from '../health/ensemble/facts.ts';
+import type { StopVerdict } from '../health/ensemble/safe-to-stop.ts';
+import { ServiceStateLogger } from '../health/service-log.ts';
 import {
   answersCommands,
   type Condition,
@@ -22,23 +25,20 @@ import {
   type ServiceState,
   serviceState,
   type Volume,
-} from '../port/service/state.ts';
+} from '../health/service-state.ts';
+import type { Connection } from '../port/connection.ts';
+import type { ServerContext } from '../port/context.ts';
 import { pathsOf } from '../storage/files.ts';
 import type { Storage } from '../storage/storage.ts';
 import type { EnsembleActivity } from './activity/activity.ts';
-import { ConditionSampler } from './condition-sampler.ts';
 import { CorruptFiles } from './corrupt-files.ts';
-import { type Diagnosis, mostUrgent } from './diagnosis.ts';
 import { type EnsembleSource, EnsembleStatus } from './ensemble-status.ts';
 import type { GossipSource } from './gossip-status.ts';
-import type { EnsemblePoll } from './health/facts.ts';
 import { clientPortUsage, type LimitUsage, tlsUsage } from './limit-usage.ts';
 import { LatencyHistograms } from './metrics/latency-histograms.ts';
 import type { OperatorActions } from './operator-actions.ts';
 import { PauseLogger } from './pause-logger.ts';
-import type { StopVerdict } from './safe-to-stop.ts';
 import type { SequenceOverflowMonitor } from './sequence-overflow-monitor.ts';
-import { ServiceStateLogger } from './service-log.ts';
 import {
   type Controls,
   type LineageStatus,

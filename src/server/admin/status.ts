@@ -1,5 +1,5 @@
 import type { ServicePlan } from '../cluster/lineage/service-plan.ts';
-import { answersCommands, type ServiceState } from '../port/service/state.ts';
+import { answersCommands, type ServiceState } from '../health/service-state.ts';
 
 export type ServerMode = 'standalone' | 'leader' | 'follower' | 'observer' | 'read-only';
 

@@ -1,9 +1,9 @@
 import { printable } from '../../common/base/printable.ts';
 import { isDelay } from '../../common/protocol/use.ts';
 import { Identities } from '../../core/state/identities.ts';
+import type { Condition } from '../health/service-state.ts';
 import type { ServerContext } from '../port/context.ts';
 import { nearLimits } from '../port/policy/near-limits.ts';
-import type { Condition } from '../port/service/state.ts';
 import { aliasesFor } from './metrics/policy.ts';
 
 const NAMED_MAX = 3;

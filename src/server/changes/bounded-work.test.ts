@@ -1,14 +1,14 @@
 import { expect, it, vi } from 'vitest';
 import { BULK_BYTES_PER_TURN } from '../../common/base/limits.ts';
 import { Prng } from '../../common/base/prng.ts';
-import { sampleOf } from '../../common/base/testing/runs.test-helper.ts';
+import { sampleOf } from '../../common/base/runs.test-helper.ts';
 import { utf8Decode, utf8Encode } from '../../common/base/utf8.ts';
 import { Writer } from '../../common/base/writer.ts';
 import { SimClock } from '../../common/io/memory/clock.ts';
 import { Scope } from '../../common/protocol/changes.ts';
 import { Op } from '../../common/protocol/constants.ts';
 import type { Acl } from '../../core/state/acl.ts';
-import { Harness } from '../../core/state/testing/harness.ts';
+import { Harness } from '../../core/state/harness.test-helper.ts';
 import { ChangeBuffer } from './change-buffer.ts';
 import { SubscriptionScope } from './subscription-scope.ts';
 import { Subscriptions } from './subscriptions.ts';

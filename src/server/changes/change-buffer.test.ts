@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import type { Writer } from '../../common/base/writer.ts';
 import { Op, Perm } from '../../common/protocol/constants.ts';
 import type { Acl } from '../../core/state/acl.ts';
-import { Harness } from '../../core/state/testing/harness.ts';
+import { Harness } from '../../core/state/harness.test-helper.ts';
 import { ChangeBuffer } from './change-buffer.ts';
 import type { RecordView } from './record.ts';
 

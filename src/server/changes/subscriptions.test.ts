@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { Prng } from '../../common/base/prng.ts';
 import { Reader } from '../../common/base/reader.ts';
-import { sampleOf } from '../../common/base/testing/runs.test-helper.ts';
+import { sampleOf } from '../../common/base/runs.test-helper.ts';
 import { Writer } from '../../common/base/writer.ts';
 import { SimClock } from '../../common/io/memory/clock.ts';
 import { ChangePageAssembler, type WireBatch } from '../../common/protocol/change-pages.ts';
@@ -9,7 +9,7 @@ import { PositionErr, Scope, type StreamPosition } from '../../common/protocol/c
 import { decodeRecord } from '../../common/protocol/codec.ts';
 import { Err, Op } from '../../common/protocol/constants.ts';
 import type { Acl } from '../../core/state/acl.ts';
-import { copyBySnapshot, Harness } from '../../core/state/testing/harness.ts';
+import { copyBySnapshot, Harness } from '../../core/state/harness.test-helper.ts';
 import { ChangeBuffer } from './change-buffer.ts';
 import { recentChanges } from './recent.ts';
 import { SubscriptionScope } from './subscription-scope.ts';

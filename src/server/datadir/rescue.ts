@@ -1,13 +1,13 @@
 import type { State } from '../../core/state/state.ts';
 import { loadPeerNotes } from '../cluster/admission/peer-notes.ts';
 import { type Ancestor, descend } from '../cluster/lineage/ancestor.ts';
+import { readAncestors } from '../cluster/lineage/ancestors-file.ts';
 import {
   positionOf,
   type ReplicaPosition,
   type SurvivingLog,
 } from '../cluster/lineage/position.ts';
 import { refuseUnfinished } from '../storage/directory/unfinished.ts';
-import { readAncestors } from './ancestors.ts';
 import {
   copyMyid,
   type Directories,

@@ -4,7 +4,7 @@ import { Writer } from '../../common/base/writer.ts';
 import { SimDisk } from '../../common/io/memory/disk.ts';
 import { NodeSecrets } from '../../common/io/node/crypto/secrets.ts';
 import { EntryKind } from '../../core/paxos/entry.ts';
-import { Harness, type Result, stateAt } from '../../core/state/testing/harness.ts';
+import { Harness, type Result, stateAt } from '../../core/state/harness.test-helper.ts';
 import { StorageError } from '../storage/errors.ts';
 import { writeAll } from '../storage/files.ts';
 import { GENESIS_HASH } from '../storage/log/record.ts';

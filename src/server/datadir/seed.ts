@@ -2,6 +2,7 @@ import type { Disk } from '../../common/io/disk.ts';
 import type { State } from '../../core/state/state.ts';
 import { type Seed, SPENT, seedOf } from '../cluster/bootstrap/seeds.ts';
 import type { Ancestor } from '../cluster/lineage/ancestor.ts';
+import { removeAncestors, writeAncestors } from '../cluster/lineage/ancestors-file.ts';
 import { removeIdentity } from '../storage/directory/identity.ts';
 import { findQuollData, findZooKeeperData } from '../storage/directory/inventory.ts';
 import { readMarker, writeMarker } from '../storage/directory/marker.ts';
@@ -16,7 +17,6 @@ import { SNAPSHOT_EXTENSION, snapshotName } from '../storage/snapshots/snapshot-
 import type { StagedSnapshot } from '../storage/snapshots/staged-snapshot.ts';
 import type { Storage } from '../storage/storage.ts';
 import type { ReplicaIdentity } from '../storage/types.ts';
-import { removeAncestors, writeAncestors } from './ancestors.ts';
 import { type Directories, type OfflineIo, openLog, withStorage } from './offline.ts';
 import { withTargetLock } from './target-lock.ts';
 import { unusable, WrongSourceError } from './unusable.ts';

@@ -3,7 +3,7 @@ import { createHash } from 'node:crypto';
 import { describe, expect, it } from 'vitest';
 import { utf8Encode } from '../../common/base/utf8.ts';
 import { Err, Event, Op } from '../../common/protocol/constants.ts';
-import { copyBySnapshot } from '../../core/state/testing/harness.ts';
+import { copyBySnapshot } from '../../core/state/harness.test-helper.ts';
 import { createRequest, encoded, Session } from './keeper/keeper.test-helper.ts';
 import { request } from './server.test-helper.ts';
 import { TestServer } from './test-server.test-helper.ts';

@@ -9,6 +9,7 @@ import type { Isolation } from '../../core/liveness/leaderless.ts';
 import type { Policy } from '../../core/state/policy/policy.ts';
 import type { State } from '../../core/state/state.ts';
 import type { Subscriptions } from '../changes/subscriptions.ts';
+import type { ServiceState } from '../health/service-state.ts';
 import type { Replica } from '../replica/replica.ts';
 import type { SaslService } from '../security/sasl/service.ts';
 import type { ConnectionThrottle } from './accept/connection-throttle.ts';
@@ -28,7 +29,6 @@ import type { ReplyMemory } from './output/reply-memory.ts';
 import type { SendQueue } from './output/send-queue.ts';
 import type { TenantAccounts } from './policy/accounts.ts';
 import type { PolicyMonitor } from './policy/monitor.ts';
-import type { ServiceState } from './service/state.ts';
 
 /** What a server is configured to allow. */
 export interface ServerLimits {

@@ -5,6 +5,7 @@ import type { Secrets } from '../../common/io/secrets.ts';
 import { SlicedWorkQueue } from '../../common/io/slices.ts';
 import { ChangeBuffer } from '../changes/change-buffer.ts';
 import { Subscriptions } from '../changes/subscriptions.ts';
+import { HEALTHY, serviceState } from '../health/service-state.ts';
 import type { Replica } from '../replica/replica.ts';
 import { ConnectionThrottle } from './accept/connection-throttle.ts';
 import { RejectedClientLogger } from './accept/rejected-client-logger.ts';
@@ -22,7 +23,6 @@ import { ReplyMemory } from './output/reply-memory.ts';
 import { SendQueue } from './output/send-queue.ts';
 import { TenantAccounts } from './policy/accounts.ts';
 import { PolicyMonitor } from './policy/monitor.ts';
-import { HEALTHY, serviceState } from './service/state.ts';
 
 export const THROTTLE_OFF: ConnectionThrottleLimits = {
   tokens: 0,

@@ -1,8 +1,8 @@
 import { readFileSync } from 'node:fs';
 import { expect, it } from 'vitest';
-import { REASONS } from '../port/service/reasons.ts';
+import { FINDINGS } from '../health/ensemble/findings.ts';
+import { REASONS } from '../health/reasons.ts';
 import { EXPLAINED, PROBLEMS, problemsNamed } from './catalogue.ts';
-import { FINDINGS } from './findings.ts';
 import { constantsIn, loggedIn, serverSources } from './logged.test-helper.ts';
 
 /** Warnings that need no operator, each up to its first semicolon. */
@@ -41,14 +41,14 @@ const INDIRECT = [
   'cli/serve/logging.ts: message',
   'server/cluster/bootstrap/ensemble-bootstrap.ts: message',
   'server/cluster/transport/listener.ts: message',
-  'server/runtime/archive/bootstrap-gate.ts: message',
+  'server/archive/bootstrap-gate.ts: message',
   'server/runtime/seed/late-writes.ts: message',
   'server/runtime/seed/running-zookeeper-detector.ts: message',
   'server/port/accept/rejected-client-logger.ts: message',
   'server/port/limits/watch-limits.ts: message',
   // They log the message of a reason, which has an entry.
-  'server/admin/service-log.ts: message',
-  'server/runtime/lineage/lineage.ts: message',
+  'server/health/service-log.ts: message',
+  'server/cluster/lineage/driver.ts: message',
   'server/runtime/roles/no-leader-reporter.ts: message',
   // See peers-unencrypted and archive-accepts-plain.
   'server/cluster/transport/key-file.ts: this.purpose.plain',

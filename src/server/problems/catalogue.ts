@@ -1,5 +1,6 @@
-import type { ClientHandling, Row } from '../port/service/reasons/row.ts';
-import { REASONS } from '../port/service/reasons.ts';
+import { FINDINGS } from '../health/ensemble/findings.ts';
+import type { ClientHandling, Row } from '../health/reasons/row.ts';
+import { REASONS } from '../health/reasons.ts';
 import { ARCHIVE } from './entries/archive.ts';
 import { CLIENT_ERRORS } from './entries/client-errors.ts';
 import { CLIENTS } from './entries/clients.ts';
@@ -11,7 +12,6 @@ import { SHARED_LIMITS } from './entries/limits.ts';
 import { MONITORING } from './entries/monitoring.ts';
 import { SECURITY } from './entries/security.ts';
 import { MIGRATION, STARTUP } from './entries/startup.ts';
-import { FINDINGS } from './findings.ts';
 import { keyOf, keysOf } from './names.ts';
 import { entryOfPasted } from './pasted.ts';
 import {

@@ -1,6 +1,6 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { parseAst } from 'rolldown/parseAst';
-import { withSlashes } from '../../common/base/testing/platform.test-helper.ts';
+import { withSlashes } from '../../common/base/platform.test-helper.ts';
 
 const SRC = new URL('../../', import.meta.url);
 /** Tests, and code that does not write the server's log. */

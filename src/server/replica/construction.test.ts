@@ -1,9 +1,9 @@
 import { expect, it } from 'vitest';
 import { SimClock } from '../../common/io/memory/clock.ts';
+import { testChain } from '../../core/paxos/chain.test-helper.ts';
 import { EntryKind } from '../../core/paxos/entry.ts';
 import { Paxos } from '../../core/paxos/paxos.ts';
-import { testChain } from '../../core/paxos/testing/chain.ts';
-import { singleNodeOptions } from '../../core/paxos/testing/single-node.ts';
+import { singleNodeOptions } from '../../core/paxos/single-node.test-helper.ts';
 import { State } from '../../core/state/state.ts';
 import { TestGroup, TestStore } from './group.test-helper.ts';
 import { testReplica } from './replica.test-helper.ts';

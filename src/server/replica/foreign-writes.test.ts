@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import { Writer } from '../../common/base/writer.ts';
 import { Op } from '../../common/protocol/constants.ts';
 import { CommandKind } from '../../core/state/command.ts';
-import { encodeCommand, encodeWrite } from '../../core/state/testing/commands.ts';
+import { encodeCommand, encodeWrite } from '../../core/state/commands.test-helper.ts';
 import { type TestClient, TestGroup } from './group.test-helper.ts';
 
 /** Without a key, any host that reaches the peer port can pose as an observer for any session. */

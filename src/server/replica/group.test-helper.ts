@@ -1,15 +1,15 @@
 import { viewOf } from '../../common/base/bytes.ts';
 import { SimClock } from '../../common/io/memory/clock.ts';
 import { Op } from '../../common/protocol/constants.ts';
+import { testChain } from '../../core/paxos/chain.test-helper.ts';
 import type { Entry } from '../../core/paxos/entry.ts';
 import type { Message } from '../../core/paxos/messages.ts';
 import { Paxos } from '../../core/paxos/paxos.ts';
-import { testChain } from '../../core/paxos/testing/chain.ts';
-import { singleNodeOptions } from '../../core/paxos/testing/single-node.ts';
+import { singleNodeOptions } from '../../core/paxos/single-node.test-helper.ts';
+import { encodeWrite } from '../../core/state/commands.test-helper.ts';
 import { Identities } from '../../core/state/identities.ts';
 import type { ApplyOutcome } from '../../core/state/outcome.ts';
 import { State } from '../../core/state/state.ts';
-import { encodeWrite } from '../../core/state/testing/commands.ts';
 import type { PeerPort } from './peer-port.ts';
 import { testReplica } from './replica.test-helper.ts';
 import type { Replica } from './replica.ts';

@@ -3,22 +3,22 @@ import { Reader } from '../../common/base/reader.ts';
 import { Writer } from '../../common/base/writer.ts';
 import { encodeRecord } from '../../common/protocol/codec.ts';
 import { Err, Op } from '../../common/protocol/constants.ts';
+import { testCrc } from '../../core/paxos/chain.test-helper.ts';
 import { type Configuration, configurationIn } from '../../core/paxos/configuration.ts';
 import { EntryKind } from '../../core/paxos/entry.ts';
 import { FollowerProgress } from '../../core/paxos/progress.ts';
-import { testCrc } from '../../core/paxos/testing/chain.ts';
 import { CommandFlag, CommandKind } from '../../core/state/command.ts';
-import { Identities } from '../../core/state/identities.ts';
-import { UNBOUND } from '../../core/state/membership.ts';
-import { ApplyVerdict } from '../../core/state/outcome.ts';
 import {
   encodeCommand,
   genesisBody,
   genesisMembership,
   identityOf,
   openEpochBody,
-} from '../../core/state/testing/commands.ts';
-import { Harness, type HarnessClient } from '../../core/state/testing/harness.ts';
+} from '../../core/state/commands.test-helper.ts';
+import { Harness, type HarnessClient } from '../../core/state/harness.test-helper.ts';
+import { Identities } from '../../core/state/identities.ts';
+import { UNBOUND } from '../../core/state/membership.ts';
+import { ApplyVerdict } from '../../core/state/outcome.ts';
 import { openEntry } from './pipeline/applier.ts';
 import { type Proposal, proposalFor } from './reconfiguration.ts';
 

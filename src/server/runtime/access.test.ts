@@ -9,7 +9,7 @@ import { decodeMultiReply, encodeMultiRequest, type MultiOp } from '../../common
 import { operations } from '../../common/protocol/operations.ts';
 import type { RecordName } from '../../common/protocol/records.ts';
 import type { RequestName } from '../../common/protocol/traits.ts';
-import { ANY_STAT } from '../../core/state/testing/commands.ts';
+import { ANY_STAT } from '../../core/state/commands.test-helper.ts';
 import { type Client, connect } from '../../entry/client.ts';
 import { configOf } from '../config/load.test-helper.ts';
 import { request } from '../port/server.test-helper.ts';

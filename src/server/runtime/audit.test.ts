@@ -2,7 +2,7 @@ import { mkdirSync, readFileSync, renameSync, rmSync } from 'node:fs';
 import { expect, it, onTestFinished } from 'vitest';
 import { digestOf, newDirectory, TestRun } from '../../../test/kit/running-server.test-helper.ts';
 import { raise, treeOf } from '../../../test/kit/subtree.test-helper.ts';
-import { escapePath, expectMode } from '../../common/base/testing/platform.test-helper.ts';
+import { escapePath, expectMode } from '../../common/base/platform.test-helper.ts';
 import { Err, Op } from '../../common/protocol/constants.ts';
 import { GuardAction } from '../../common/protocol/exact.ts';
 import { encodeMultiRequest, type MultiOp } from '../../common/protocol/multi.ts';

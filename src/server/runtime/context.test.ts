@@ -3,8 +3,8 @@ import { silentLogger } from '../../common/io/logger.ts';
 import { NodeSecrets } from '../../common/io/node/crypto/secrets.ts';
 import { Op } from '../../common/protocol/constants.ts';
 import { loadConfig } from '../config/load.ts';
+import { HEALTHY, serviceState } from '../health/service-state.ts';
 import { Session } from '../port/keeper/keeper.test-helper.ts';
-import { HEALTHY, serviceState } from '../port/service/state.ts';
 import { TestServer } from '../port/test-server.test-helper.ts';
 import { createContext } from './context.ts';
 

@@ -7,7 +7,7 @@ import {
   Said,
   TestRun,
 } from '../../../test/kit/running-server.test-helper.ts';
-import { escapePath } from '../../common/base/testing/platform.test-helper.ts';
+import { escapePath } from '../../common/base/platform.test-helper.ts';
 import { NodeDatagrams } from '../../common/io/node/datagrams.ts';
 import { NodeNetwork } from '../../common/io/node/network.ts';
 import { connect } from '../../entry/client.ts';

@@ -7,7 +7,7 @@ import { afterEach, describe, expect, it } from 'vitest';
 import { TestEnsemble } from '../../../test/kit/ensemble.test-helper.ts';
 import { freePort, TestRun } from '../../../test/kit/running-server.test-helper.ts';
 import { until } from '../../../test/kit/waiting.test-helper.ts';
-import { escapePath } from '../../common/base/testing/platform.test-helper.ts';
+import { escapePath } from '../../common/base/platform.test-helper.ts';
 import { Err } from '../../common/protocol/constants.ts';
 
 const ends: (() => Promise<void> | void)[] = [];

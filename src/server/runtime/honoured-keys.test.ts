@@ -7,7 +7,7 @@ import {
   newDirectory,
   TestRun,
 } from '../../../test/kit/running-server.test-helper.ts';
-import { skipOnMacOs, skipUnlessLinux } from '../../common/base/testing/platform.test-helper.ts';
+import { skipOnMacOs, skipUnlessLinux } from '../../common/base/platform.test-helper.ts';
 import type { Writer } from '../../common/base/writer.ts';
 import { Err, Op } from '../../common/protocol/constants.ts';
 import { archive } from '../config/keys/archive.ts';

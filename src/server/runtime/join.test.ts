@@ -3,7 +3,7 @@ import { afterEach, describe, expect, it, onTestFinished } from 'vitest';
 import { TestEnsemble } from '../../../test/kit/ensemble.test-helper.ts';
 import { freePort, newDirectory, TestRun } from '../../../test/kit/running-server.test-helper.ts';
 import { until } from '../../../test/kit/waiting.test-helper.ts';
-import { escapePath } from '../../common/base/testing/platform.test-helper.ts';
+import { escapePath } from '../../common/base/platform.test-helper.ts';
 import { Err, Op } from '../../common/protocol/constants.ts';
 import { pathBody } from '../port/server.test-helper.ts';
 

@@ -1,7 +1,7 @@
 import { mkdirSync, readFileSync } from 'node:fs';
 import { expect, it } from 'vitest';
 import { newDirectory, TestRun } from '../../../test/kit/running-server.test-helper.ts';
-import { expectMode } from '../../common/base/testing/platform.test-helper.ts';
+import { expectMode } from '../../common/base/platform.test-helper.ts';
 import { Err } from '../../common/protocol/constants.ts';
 import { localAccessPath, parseLocalAccess } from './local-access.ts';
 

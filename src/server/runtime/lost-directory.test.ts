@@ -9,7 +9,7 @@ import { ensembleOf } from '../../../test/kit/ensemble.test-helper.ts';
 import { HTTP_LINES, HttpClient } from '../../../test/kit/http.test-helper.ts';
 import type { TestRun } from '../../../test/kit/running-server.test-helper.ts';
 import { until } from '../../../test/kit/waiting.test-helper.ts';
-import { escapePath, skipOnWindows } from '../../common/base/testing/platform.test-helper.ts';
+import { escapePath, skipOnWindows } from '../../common/base/platform.test-helper.ts';
 
 /** Runs the program behind `zkServer.sh status`. Rejects unless it exits with 0. */
 async function zkServerStatus({ directory, server }: TestRun): Promise<string> {

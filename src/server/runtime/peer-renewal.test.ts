@@ -3,7 +3,7 @@ import { expect, it } from 'vitest';
 import { ensembleOf, type TestEnsemble } from '../../../test/kit/ensemble.test-helper.ts';
 import type { TestRun } from '../../../test/kit/running-server.test-helper.ts';
 import { until } from '../../../test/kit/waiting.test-helper.ts';
-import { escapePath } from '../../common/base/testing/platform.test-helper.ts';
+import { escapePath } from '../../common/base/platform.test-helper.ts';
 import { TestCa } from '../security/tls/certificates.test-helper.ts';
 
 const PATIENT = { timeout: 120_000, interval: 200 };

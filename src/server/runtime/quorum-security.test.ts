@@ -12,7 +12,7 @@ import { expect, it, onTestFinished, vi } from 'vitest';
 import { ensembleOf, type TestEnsemble } from '../../../test/kit/ensemble.test-helper.ts';
 import { freePorts, type TestRun } from '../../../test/kit/running-server.test-helper.ts';
 import { until } from '../../../test/kit/waiting.test-helper.ts';
-import { escapePath } from '../../common/base/testing/platform.test-helper.ts';
+import { escapePath } from '../../common/base/platform.test-helper.ts';
 import { Writer } from '../../common/base/writer.ts';
 import { NodeChecksums } from '../../common/io/node/checksums.ts';
 import { Op } from '../../common/protocol/constants.ts';

@@ -6,7 +6,7 @@ import { hasHardQuota } from '../admin/metrics/quotas.ts';
 import type { ProcessStatus } from '../admin/process-status.ts';
 import { tenantConditions } from '../admin/tenant-conditions.ts';
 import type { ServerConfig } from '../config/server-config.ts';
-import { conditionIf } from '../port/service/state.ts';
+import { conditionIf } from '../health/service-state.ts';
 import type { Io } from './io.ts';
 
 /**

@@ -3,7 +3,7 @@ import { inspect } from 'node:util';
 import { expect, it } from 'vitest';
 import { digestOf } from '../../../test/kit/running-server.test-helper.ts';
 import { askWord } from '../../cli/connection/ask-word.ts';
-import { escapePath } from '../../common/base/testing/platform.test-helper.ts';
+import { escapePath } from '../../common/base/platform.test-helper.ts';
 import { Dialer } from '../../common/io/node/sockets/dialer.ts';
 import { connect, digestMd5 } from '../../entry/client.ts';
 import { startServer } from '../../entry/server.ts';

@@ -4,7 +4,7 @@ import { connect as connectTcp } from 'node:net';
 import { connect as connectTls } from 'node:tls';
 import { expect, it, onTestFinished } from 'vitest';
 import { TestRun } from '../../../test/kit/running-server.test-helper.ts';
-import { escapePath } from '../../common/base/testing/platform.test-helper.ts';
+import { escapePath } from '../../common/base/platform.test-helper.ts';
 import { FrameBuffer } from '../../common/io/memory/frame-buffer.ts';
 import { create, list, namesOf, remove, times } from '../port/output/large-replies.test-helper.ts';
 import { connectRequest, type Frame, replyOf } from '../port/server.test-helper.ts';

@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
-import { fuzzCount } from '../../common/base/testing/runs.test-helper.ts';
+import { fuzzCount } from '../../common/base/runs.test-helper.ts';
 import { load, messages } from '../config/load.test-helper.ts';
 import { JaasError, parseJaas } from './jaas.ts';
 import { digestLogin, digestUsers, kerberosLogin } from './jaas-logins.ts';

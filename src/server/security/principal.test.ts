@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
-import { fuzzCount } from '../../common/base/testing/runs.test-helper.ts';
+import { fuzzCount } from '../../common/base/runs.test-helper.ts';
 import { mapPrincipal, parsePrincipalRules } from './principal.ts';
 
 const map = (name: string, text: string, removeHost = true, removeRealm = true) =>

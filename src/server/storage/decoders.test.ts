@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { viewOf } from '../../common/base/bytes.ts';
-import { fuzzCount } from '../../common/base/testing/runs.test-helper.ts';
+import { fuzzCount } from '../../common/base/runs.test-helper.ts';
 import { SimDisk } from '../../common/io/memory/disk.ts';
 import { StorageError } from './errors.ts';
 import { writeAll } from './files.ts';

@@ -142,7 +142,7 @@ export const ACCIDENT_BUGS: readonly PlantedBug[] = [
     breaks: 'a glimpse of another ensemble changes nothing for good',
     edits: [
       edit('server/cluster/lineage/service-plan.ts', 'isRelative && one.isNamed', 'isRelative'),
-      edit('server/runtime/lineage/resolve.ts', '!isNamed || !hasCalled', '!hasCalled'),
+      edit('server/runtime/operator/resolve.ts', '!isNamed || !hasCalled', '!hasCalled'),
       UNCHECKED,
     ],
     scenario: 'stale-name',
@@ -205,7 +205,7 @@ export const ACCIDENT_BUGS: readonly PlantedBug[] = [
     layer,
     breaks: 'conflicting history is reported and kept',
     edits: [
-      edit('server/runtime/roles/member-admission.ts', 'this.gate.conflictingLeader', 'null'),
+      edit('server/cluster/admission/member-admission.ts', 'this.gate.conflictingLeader', 'null'),
     ],
     focus: accidents('cloneEnsemble'),
   },

@@ -167,7 +167,7 @@ export const CONSENSUS_BUGS: readonly PlantedBug[] = [
     breaks: 'only durable decided entries are served',
     edits: [
       edit(
-        'server/runtime/roles/fetch-source.ts',
+        'server/cluster/catch-up/fetch-source.ts',
         'return replica.paxos.status.storedSlot;',
         'return replica.paxos.status.decidedSlot;',
       ),

@@ -1,6 +1,6 @@
 import { NodeChecksums } from '../../common/io/node/checksums.ts';
 import { NodeSecrets } from '../../common/io/node/crypto/secrets.ts';
-import { findBug, PLANTED_BUGS as PAXOS_BUGS } from '../../core/paxos/testing/planted-bugs.ts';
+import { findBug, PLANTED_BUGS as PAXOS_BUGS } from '../../core/paxos/planted-bugs.test-helper.ts';
 import { SimChecksums } from '../checksums.ts';
 import type { Edit, PlantedBug } from './bug.ts';
 import { PLANTED_BUGS } from './list.ts';

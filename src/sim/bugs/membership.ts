@@ -2,7 +2,7 @@ import type { Options } from '../options.ts';
 import { edit, FAST_ELECTIONS, type PlantedBug } from './bug.ts';
 
 const layer = 'membership';
-const PLAN = 'server/cluster/reconciler/plan.ts';
+const PLAN = 'server/cluster/reconfig/plan.ts';
 const CREATION = 'server/cluster/bootstrap/creation.ts';
 
 /** One voter with a read-only file, grown by reconfig. */
@@ -94,7 +94,7 @@ export const MEMBERSHIP_BUGS: readonly PlantedBug[] = [
     breaks: 'a wrong myid never evicts a member',
     edits: [
       edit(
-        'server/cluster/reconciler/absent-voter-prober.ts',
+        'server/cluster/reconfig/absent-voter-prober.ts',
         'this.ask(serverId, addresses)',
         "this.ask(serverId, [...addresses, { host: 'impostor', port: 2888 }])",
       ),

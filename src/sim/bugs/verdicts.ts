@@ -27,7 +27,7 @@ export const VERDICT_BUGS: readonly PlantedBug[] = [
     name: 'a server is ready although no write completes',
     breaks: READY,
     edits: [
-      edit('server/port/service/state.ts', ' && !rows.some((row) => row.delaysSessions)', ''),
+      edit('server/health/service-state.ts', ' && !rows.some((row) => row.delaysSessions)', ''),
     ],
     isFast: true,
   },
@@ -35,21 +35,25 @@ export const VERDICT_BUGS: readonly PlantedBug[] = [
     ...after(['replacement']),
     name: 'safe-to-stop counts a vote that a peer ignores',
     breaks: SAFE,
-    edits: [edit('server/admin/safe-to-stop.ts', ELECTABLE, 'isQuorum(ready)')],
+    edits: [edit('server/health/ensemble/safe-to-stop.ts', ELECTABLE, 'isQuorum(ready)')],
   },
   {
     ...after(['fullDisk']),
     name: 'safe-to-stop counts a voter with a full disk',
     breaks: SAFE,
     edits: [
-      edit('server/admin/safe-to-stop.ts', 'if (!service.countsForQuorum) {', 'if (false) {'),
+      edit(
+        'server/health/ensemble/safe-to-stop.ts',
+        'if (!service.countsForQuorum) {',
+        'if (false) {',
+      ),
     ],
   },
   {
     ...after(['replacement']),
     name: 'the failure tolerance counts a vote that a peer ignores',
     breaks: SURVIVES,
-    edits: [edit('server/admin/health/assess.ts', 'writable, broken, unready)', 'writable)')],
+    edits: [edit('server/health/ensemble/assess.ts', 'writable, broken, unready)', 'writable)')],
   },
   {
     ...after(['fullDisk']),
@@ -83,11 +87,7 @@ export const VERDICT_BUGS: readonly PlantedBug[] = [
     name: 'a voter that cannot reach the leader is not told to check the network',
     breaks: ADVICE,
     edits: [
-      edit(
-        'server/port/service/reasons/elections.ts',
-        'Check the network between the voters. ',
-        '',
-      ),
+      edit('server/health/reasons/elections.ts', 'Check the network between the voters. ', ''),
     ],
   },
   {
@@ -96,7 +96,7 @@ export const VERDICT_BUGS: readonly PlantedBug[] = [
     breaks: ADVICE,
     edits: [
       edit(
-        'server/admin/health/member-findings.ts',
+        'server/health/ensemble/member-findings.ts',
         ' && !followsWithoutVote(member, members)',
         '',
       ),
@@ -107,14 +107,14 @@ export const VERDICT_BUGS: readonly PlantedBug[] = [
     name: 'resolve sets aside the data of the server that it runs on',
     breaks: 'nothing is set aside that was not announced',
     edits: [
-      edit('server/runtime/lineage/resolve.ts', 'if (keepsOwn) lineage.release();', 'if (false);'),
+      edit('server/runtime/operator/resolve.ts', 'if (keepsOwn) lineage.release();', 'if (false);'),
     ],
   },
   {
     ...after([]),
     name: 'safe-to-stop refuses while a follower lags by one entry',
     breaks: WORKS,
-    edits: [edit('server/admin/safe-to-stop.ts', 'lag === null', 'link.lagSlots === 0')],
+    edits: [edit('server/health/ensemble/safe-to-stop.ts', 'lag === null', 'link.lagSlots === 0')],
     isFast: true,
   },
   {
@@ -133,6 +133,6 @@ export const VERDICT_BUGS: readonly PlantedBug[] = [
     ...after(['stop'], 5),
     name: 'safe-to-stop needs all other voters',
     breaks: WORKS,
-    edits: [edit('server/admin/safe-to-stop.ts', ELECTABLE, 'notReady.length === 0')],
+    edits: [edit('server/health/ensemble/safe-to-stop.ts', ELECTABLE, 'notReady.length === 0')],
   },
 ];

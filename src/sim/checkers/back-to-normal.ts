@@ -1,7 +1,7 @@
 import { CURRENT_MS } from '../../common/protocol/use.ts';
 import type { ProcessStatus } from '../../server/admin/process-status.ts';
-import { limitReasons } from '../../server/port/service/limits.ts';
-import type { Reason } from '../../server/port/service/state.ts';
+import { limitReasons } from '../../server/health/limits.ts';
+import type { Reason } from '../../server/health/service-state.ts';
 
 /** How long after the last fault an ensemble must be healthy. */
 export const NORMAL_AFTER_MS = 60_000;

@@ -7,7 +7,7 @@
  */
 import { Perm } from '../../common/protocol/constants.ts';
 import type { Stat } from '../../common/protocol/records.ts';
-import type { Model } from '../../core/state/testing/model.ts';
+import type { Model } from '../../core/state/model.test-helper.ts';
 import { commandsOf } from '../commands.ts';
 import type { DecidedEntry } from '../decided.ts';
 import { EnsembleModel } from '../ensemble-model.ts';

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { testCrc } from '../../core/paxos/testing/chain.ts';
+import { testCrc } from '../../core/paxos/chain.test-helper.ts';
 import { DecidedLog } from '../decided.ts';
 import { checkConvergence } from './convergence.ts';
 

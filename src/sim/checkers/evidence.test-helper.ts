@@ -4,8 +4,8 @@ import { Err, Op } from '../../common/protocol/constants.ts';
 import { encodeReply } from '../../common/protocol/frames.ts';
 import type { Stat } from '../../common/protocol/records.ts';
 import { CommandKind } from '../../core/state/command.ts';
+import type { ModelOutcome } from '../../core/state/model-parts.test-helper.ts';
 import { ApplyVerdict } from '../../core/state/outcome.ts';
-import type { ModelOutcome } from '../../core/state/testing/model-parts.ts';
 import type { AppliedCommand, Evidence } from '../evidence.ts';
 import { type Call, ClientHistory, type Watch } from '../history.ts';
 

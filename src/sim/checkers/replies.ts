@@ -8,10 +8,10 @@ import { ListFilter } from '../../common/protocol/keeper.ts';
 import type { RecordOf } from '../../common/protocol/records.ts';
 import { traitsOf } from '../../common/protocol/traits.ts';
 import { CommandKind } from '../../core/state/command.ts';
+import type { Model } from '../../core/state/model.test-helper.ts';
+import { isEphemeral } from '../../core/state/model-parts.test-helper.ts';
+import { ModelPolicy } from '../../core/state/model-policy.test-helper.ts';
 import { ApplyVerdict } from '../../core/state/outcome.ts';
-import type { Model } from '../../core/state/testing/model.ts';
-import { isEphemeral } from '../../core/state/testing/model-parts.ts';
-import { ModelPolicy } from '../../core/state/testing/model-policy.ts';
 import { callKey, describe, type Evidence } from '../evidence.ts';
 import type { Call, ClientHistory } from '../history.ts';
 

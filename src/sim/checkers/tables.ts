@@ -6,7 +6,7 @@ import {
   isObject,
   itemsOf,
   reachable,
-} from '../../common/base/testing/census.ts';
+} from '../../common/base/census.test-helper.ts';
 
 /** The simulator's own objects, which lead to the other machines. */
 const OUTSIDE = /^(Sim[A-Z]|ProcessClock|NetworkWorld|TcpEndpoint|Bucket$)/;

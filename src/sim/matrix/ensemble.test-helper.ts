@@ -3,7 +3,7 @@ import { SimDisk } from '../../common/io/memory/disk.ts';
 import type { SimHost } from '../../common/io/memory/network.ts';
 import type { SimWorld } from '../../common/io/memory/world.ts';
 import { rescue } from '../../server/datadir/rescue.ts';
-import type { ServiceState } from '../../server/port/service/state.ts';
+import type { ServiceState } from '../../server/health/service-state.ts';
 import { CLIENT_PORT, serverLinesFor } from '../config.ts';
 import type { SimServer } from '../server.ts';
 import { placeAtSites, type SiteLayout } from '../sites.ts';

@@ -3,7 +3,7 @@ import { Prng } from '../../common/base/prng.ts';
 import type { SimDisk } from '../../common/io/memory/disk.ts';
 import { Trace } from '../../common/io/memory/trace.ts';
 import { SimWorld } from '../../common/io/memory/world.ts';
-import type { ReasonCode } from '../../server/port/service/reasons.ts';
+import type { ReasonCode } from '../../server/health/reasons.ts';
 import { drawSites, type SiteLayout } from '../sites.ts';
 import { type MatrixCase, type VolumeKind, wrongCount } from './cases.ts';
 import type { MatrixEnsemble, Write } from './ensemble.test-helper.ts';

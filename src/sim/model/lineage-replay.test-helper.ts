@@ -1,7 +1,7 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { SimClock } from '../../common/io/memory/clock.ts';
-import { resolve } from '../../server/runtime/lineage/resolve.ts';
 import { CommandRefusedError } from '../../server/runtime/operator/dispatcher.ts';
+import { resolve } from '../../server/runtime/operator/resolve.ts';
 import { ancestorOf, type Ensemble, LineageServer } from './lineage-server.test-helper.ts';
 
 /** Longer than a summary reports a leader that has gone. */

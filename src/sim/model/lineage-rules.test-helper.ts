@@ -26,12 +26,12 @@ const EDITS: Readonly<Record<string, readonly Edit[]>> = {
   KEEPS_LATER_WRITES: [
     edit('server/cluster/lineage/later-writes.ts', '? null : why', '&& !OFF ? null : why'),
   ],
-  COMPARES_AGAIN: [edit('server/runtime/lineage/lineage.ts', '!isDue()', '!OFF && !isDue()')],
+  COMPARES_AGAIN: [edit('server/cluster/lineage/driver.ts', '!isDue()', '!OFF && !isDue()')],
   SERVING_KEEPS_DATA: [edit(PLAN, "'successor' || !isListed", "'successor' || !(isListed || OFF)")],
   LEADER_KEEPS_DATA: [edit(PLAN, '=> isNamed ||', '=> OFF || isNamed ||')],
   ORDER_NEEDS_NAME: [
     edit(PLAN, 'isRelative && one.isNamed', 'isRelative && (OFF || one.isNamed)'),
-    edit('server/runtime/lineage/resolve.ts', '!isNamed ||', '!(isNamed || OFF) ||'),
+    edit('server/runtime/operator/resolve.ts', '!isNamed ||', '!(isNamed || OFF) ||'),
   ],
 };
 
@@ -44,5 +44,5 @@ export const SWITCHES: readonly Edit[] = [
     })),
   ),
   // The checks would end a replay before the harm is done.
-  edit('server/runtime/lineage/lineage.ts', 'if (CHECKS) ', 'if (!globalThis.skipsChecks) '),
+  edit('server/cluster/lineage/driver.ts', 'if (CHECKS) ', 'if (!globalThis.skipsChecks) '),
 ];

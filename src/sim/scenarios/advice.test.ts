@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import type { Cause } from '../../server/admin/diagnosis.ts';
+import type { Cause } from '../../server/health/diagnosis.ts';
 import { serverLine, simulatedConfig } from '../config.ts';
 import { stall } from '../disk-timing.ts';
 import { Generations } from './lineage.test-helper.ts';

@@ -5,7 +5,7 @@ import type { State } from '../../core/state/state.ts';
 import { Archive } from '../../server/archive/archive.ts';
 import { ArchiveObjects, NO_ENCRYPTION } from '../../server/archive/objects.ts';
 import { type RestoreOptions, restore } from '../../server/datadir/restore.ts';
-import { writeFiles } from '../../server/datadir/zookeeper/testing/history.ts';
+import { writeFiles } from '../../server/datadir/zookeeper/history.test-helper.ts';
 import { ARCHIVE_URL } from '../archive/archive-testbed.test-helper.ts';
 import { Bucket } from '../archive/bucket.ts';
 import { serverLine, simulatedConfig } from '../config.ts';

@@ -18,7 +18,7 @@ import {
   type Written,
 } from '../../client/recipes/caches/witness.test-helper.ts';
 import { Prng } from '../../common/base/prng.ts';
-import { fuzzCount } from '../../common/base/testing/runs.test-helper.ts';
+import { fuzzCount } from '../../common/base/runs.test-helper.ts';
 import { sleep } from '../../common/io/clock.ts';
 import { SimulatedEnsemble } from '../real-clients.test-helper.ts';
 

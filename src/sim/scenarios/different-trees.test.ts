@@ -1,10 +1,10 @@
 import { describe, expect, it } from 'vitest';
-import { importZooKeeper } from '../../server/datadir/zookeeper/import.ts';
-import type { Files } from '../../server/datadir/zookeeper/reader.test-helper.ts';
 import {
   TransactionLogBuilder,
   writeFiles,
-} from '../../server/datadir/zookeeper/testing/history.ts';
+} from '../../server/datadir/zookeeper/history.test-helper.ts';
+import { importZooKeeper } from '../../server/datadir/zookeeper/import.ts';
+import type { Files } from '../../server/datadir/zookeeper/reader.test-helper.ts';
 import type { SimServer } from '../server.ts';
 import { Migration } from './migration.test-helper.ts';
 

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { SEED } from '../../../test/lib/seed.mjs';
 import { Prng } from '../../common/base/prng.ts';
-import { fuzzCount } from '../../common/base/testing/runs.test-helper.ts';
+import { fuzzCount } from '../../common/base/runs.test-helper.ts';
 import { stall } from '../disk-timing.ts';
 import type { SimServer } from '../server.ts';
 import { ledBy2 } from './catch-up.test-helper.ts';

@@ -1,6 +1,6 @@
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { SEED } from '../../../test/lib/seed.mjs';
-import { MemberAdmission } from '../../server/runtime/roles/member-admission.ts';
+import { MemberAdmission } from '../../server/cluster/admission/member-admission.ts';
 import { EnsembleWithSpares, STAGING } from './ensemble-with-spares.test-helper.ts';
 import { RULES, runCase } from './joining-rules.test-helper.ts';
 

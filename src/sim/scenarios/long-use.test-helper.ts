@@ -1,6 +1,6 @@
 /** With bounded live data, no table of a server grows with work. */
 import { assert } from '../../common/base/assert.ts';
-import { type Census, growingTables } from '../../common/base/testing/census.ts';
+import { type Census, growingTables } from '../../common/base/census.test-helper.ts';
 import { SimProcess } from '../../common/io/memory/process.ts';
 import { CreateMode, Err, Op, Perm } from '../../common/protocol/constants.ts';
 import { ARCHIVE_URL } from '../archive/archive-testbed.test-helper.ts';

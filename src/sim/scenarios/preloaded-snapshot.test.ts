@@ -7,8 +7,8 @@ import type { State } from '../../core/state/state.ts';
 import { loadStopped, rescue } from '../../server/datadir/rescue.ts';
 import { restore } from '../../server/datadir/restore.ts';
 import { exportZooKeeper } from '../../server/datadir/zookeeper/export.ts';
+import { writeFiles } from '../../server/datadir/zookeeper/history.test-helper.ts';
 import { contents, read, sample } from '../../server/datadir/zookeeper/reader.test-helper.ts';
-import { writeFiles } from '../../server/datadir/zookeeper/testing/history.ts';
 import { TRAILER_MARKER } from '../../server/datadir/zookeeper/trailer.ts';
 import { Migration } from './migration.test-helper.ts';
 

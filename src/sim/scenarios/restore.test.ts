@@ -5,7 +5,7 @@ import { restore } from '../../server/datadir/restore.ts';
 import {
   TransactionLogBuilder,
   writeFiles,
-} from '../../server/datadir/zookeeper/testing/history.ts';
+} from '../../server/datadir/zookeeper/history.test-helper.ts';
 import type { SimServer } from '../server.ts';
 import { crashPoints, Migration } from './migration.test-helper.ts';
 

@@ -1,7 +1,7 @@
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { SEED } from '../../../test/lib/seed.mjs';
 import type { Client } from '../../client/client.ts';
-import { fuzzCount } from '../../common/base/testing/runs.test-helper.ts';
+import { fuzzCount } from '../../common/base/runs.test-helper.ts';
 import { Paxos } from '../../core/paxos/paxos.ts';
 import type { SimServer } from '../server.ts';
 import { reasonsOf } from './disks.test-helper.ts';

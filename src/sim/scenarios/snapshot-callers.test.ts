@@ -1,6 +1,6 @@
 // The table of callers in `server/replica/README.md`, on a simulated server.
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { fetchSource } from '../../server/runtime/roles/fetch-source.ts';
+import { fetchSource } from '../../server/cluster/catch-up/fetch-source.ts';
 import { MemberPeering } from '../../server/runtime/roles/member-peering.ts';
 import { simulatedConfig } from '../config.ts';
 import { BadSectorRun } from './bad-sector.test-helper.ts';

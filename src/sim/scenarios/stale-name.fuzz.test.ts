@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { SEED } from '../../../test/lib/seed.mjs';
-import { fuzzCount } from '../../common/base/testing/runs.test-helper.ts';
+import { fuzzCount } from '../../common/base/runs.test-helper.ts';
 import { runStaleName, SECOND_ENSEMBLE_KINDS } from './stale-name.test-helper.ts';
 
 const COUNT = fuzzCount(9);

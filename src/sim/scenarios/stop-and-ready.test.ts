@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { monitorText } from '../../server/admin/four-letter/monitor.ts';
 import type { ProcessStatus } from '../../server/admin/process-status.ts';
-import type { StopVerdict } from '../../server/admin/safe-to-stop.ts';
+import type { StopVerdict } from '../../server/health/ensemble/safe-to-stop.ts';
 import { serverLine, simulatedConfig } from '../config.ts';
 import type { SimServer } from '../server.ts';
 import { Bench } from './bench.test-helper.ts';

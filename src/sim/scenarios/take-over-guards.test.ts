@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import {
   TransactionLogBuilder,
   writeFiles,
-} from '../../server/datadir/zookeeper/testing/history.ts';
+} from '../../server/datadir/zookeeper/history.test-helper.ts';
 import { cancelTakeOver } from '../../server/runtime/seed/cancel.ts';
 import { fencePath } from '../../server/storage/directory/zookeeper-fence.ts';
 import type { SimServer } from '../server.ts';

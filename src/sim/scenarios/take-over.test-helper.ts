@@ -1,5 +1,5 @@
 import type { Prng } from '../../common/base/prng.ts';
-import { TransactionLogBuilder } from '../../server/datadir/zookeeper/testing/history.ts';
+import { TransactionLogBuilder } from '../../server/datadir/zookeeper/history.test-helper.ts';
 import { Migration } from './migration.test-helper.ts';
 
 const STEPS = 12;

@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
-import { fuzzCount } from '../../common/base/testing/runs.test-helper.ts';
+import { fuzzCount } from '../../common/base/runs.test-helper.ts';
 import {
   TransactionLogBuilder,
   writeFiles,
-} from '../../server/datadir/zookeeper/testing/history.ts';
+} from '../../server/datadir/zookeeper/history.test-helper.ts';
 import { requestCutover } from '../../server/runtime/seed/preload.ts';
 import { fencePath, readFence } from '../../server/storage/directory/zookeeper-fence.ts';
 import { CLIENT_PORT } from '../config.ts';

@@ -9,7 +9,7 @@ import { finish } from '../../common/io/slices.ts';
 import { Err, Op } from '../../common/protocol/constants.ts';
 import { encodePolicy, type PolicyDocument } from '../../common/protocol/policy.ts';
 import type { ProcessStatus } from '../../server/admin/process-status.ts';
-import { TransactionLogBuilder } from '../../server/datadir/zookeeper/testing/history.ts';
+import { TransactionLogBuilder } from '../../server/datadir/zookeeper/history.test-helper.ts';
 import { countGuessable } from '../../server/port/policy/impact.ts';
 import { ArchiveTestbed, Ensemble } from '../archive/archive-testbed.test-helper.ts';
 import { CLIENT_PORT, SUPER_AUTH } from '../config.ts';

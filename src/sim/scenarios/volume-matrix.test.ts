@@ -1,7 +1,7 @@
 import { it } from 'vitest';
 import { SEED } from '../../../test/lib/seed.mjs';
 import { Prng } from '../../common/base/prng.ts';
-import { sampleOf } from '../../common/base/testing/runs.test-helper.ts';
+import { sampleOf } from '../../common/base/runs.test-helper.ts';
 import { MATRIX, type MatrixCase, nameOf, wrongCount } from '../matrix/cases.ts';
 import { runMatrixCase } from '../matrix/run.test-helper.ts';
 

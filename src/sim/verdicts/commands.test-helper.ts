@@ -3,10 +3,10 @@ import type { StatusHost } from '../../cli/status/probe.ts';
 import { reportOf } from '../../cli/status/report.ts';
 import { stopVerdict } from '../../cli/status/stop-verdict.ts';
 import type { Peer, Stream } from '../../common/io/network.ts';
-import type { Assessment } from '../../server/admin/health/assess.ts';
 import { endpoints } from '../../server/admin/http/app.ts';
 import type { HttpCall } from '../../server/admin/http/call.ts';
 import { HttpError } from '../../server/admin/http/errors.ts';
+import type { Assessment } from '../../server/health/ensemble/assess.ts';
 import { CLIENT_PORT } from '../config.ts';
 import type { Deployment } from './deployment.test-helper.ts';
 

@@ -1,7 +1,7 @@
 import { expect } from 'vitest';
 import type { Identity } from '../../../src/common/protocol/acl.ts';
 import { CreateMode, Op } from '../../../src/common/protocol/constants.ts';
-import type { Entry, Write } from '../../../src/core/state/testing/commands.ts';
+import type { Entry, Write } from '../../../src/core/state/commands.test-helper.ts';
 import { digestOf } from '../running-server.test-helper.ts';
 
 /** The znodes of a trial are `/parent/node/child/leaf` and `/target`. */

@@ -3,7 +3,7 @@ import { getEventListeners } from 'node:events';
 import { promiseHooks } from 'node:v8';
 import type { Client } from '../../../src/client/client.ts';
 import { ChurnMap } from '../../../src/common/base/churn-map.ts';
-import { collectGarbage } from '../../../src/common/base/testing/garbage.test-helper.ts';
+import { collectGarbage } from '../../../src/common/base/garbage.test-helper.ts';
 import { SimProcess } from '../../../src/common/io/memory/process.ts';
 import { pass } from './simulated.test-helper.ts';
 import { SimulatedProxy } from './simulated-proxy.test-helper.ts';

@@ -18,7 +18,7 @@ import {
 import { tmpdir } from 'node:os';
 import { fileURLToPath } from 'node:url';
 import { beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
-import { skipUnlessLinux } from '../../../common/base/testing/platform.test-helper.ts';
+import { skipUnlessLinux } from '../../../common/base/platform.test-helper.ts';
 import { NodeDisk } from '../../../common/io/node/disk.ts';
 import { writeFence } from '../../../server/storage/directory/zookeeper-fence.ts';
 import { DebianMachine, IS_ROOT, type Layout, OWNERS } from './machine.test-helper.ts';

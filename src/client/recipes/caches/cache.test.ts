@@ -2,7 +2,7 @@ import { setImmediate } from 'node:timers/promises';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { CYCLES, MECHANISMS, traces } from '../../../../test/kit/recipes/recipes.test-helper.ts';
 import { digestOf, TestRun } from '../../../../test/kit/running-server.test-helper.ts';
-import { collectGarbage } from '../../../common/base/testing/garbage.test-helper.ts';
+import { collectGarbage } from '../../../common/base/garbage.test-helper.ts';
 import { connect, open, Perm } from '../../../entry/client.ts';
 import type { Client } from '../../client.ts';
 import { ClosedError, OperationTimeoutError } from '../../errors.ts';

@@ -1,6 +1,6 @@
 import { setImmediate } from 'node:timers/promises';
 import { describe, expect, expectTypeOf, it, vi } from 'vitest';
-import { collectGarbage } from '../../../common/base/testing/garbage.test-helper.ts';
+import { collectGarbage } from '../../../common/base/garbage.test-helper.ts';
 import type { Frozen } from '../../data.ts';
 import { ReadOnlyValue } from './read-only-value.ts';
 

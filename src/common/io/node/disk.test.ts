@@ -1,7 +1,7 @@
 import { chmodSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { constants } from 'node:os';
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
-import { skipOnWindows, skipUnlessLinux } from '../../base/testing/platform.test-helper.ts';
+import { skipOnWindows, skipUnlessLinux } from '../../base/platform.test-helper.ts';
 import { NodeDisk } from './disk.ts';
 import { fs } from './files/file-calls.ts';
 import { newDirectory, removeDirectory } from './files/temporary.ts';

@@ -1,10 +1,10 @@
 import { expect, it } from 'vitest';
 import { Err, Op } from '../../../common/protocol/constants.ts';
 import { decodePolicy, type PolicyDocument } from '../../../common/protocol/policy.ts';
+import { encodeWrite, type Write } from '../commands.test-helper.ts';
+import { copyBySnapshot, Harness, stateAt } from '../harness.test-helper.ts';
 import { Identities } from '../identities.ts';
 import type { State } from '../state.ts';
-import { encodeWrite, type Write } from '../testing/commands.ts';
-import { copyBySnapshot, Harness, stateAt } from '../testing/harness.ts';
 
 const PLAIN = { tenants: [], paths: { '/a': { znodes: 10 } } };
 const BRAKED = { tenants: [], paths: { '/a': { znodes: 10, slowFrom: 0.8 } } };

@@ -2,9 +2,9 @@ import { expect, test } from 'vitest';
 import { utf8Encode } from '../../../common/base/utf8.ts';
 import { CHUNK_BYTES } from './arena.ts';
 import { TreeLoader } from './loader.ts';
-import { rowOf } from './testing/model.ts';
-import { digestOf } from './testing/walker.ts';
+import { rowOf } from './model.test-helper.ts';
 import { Tree, type TreeOptions } from './tree.ts';
+import { digestOf } from './walker.test-helper.ts';
 
 const SEED = [3, 4] as const;
 const LARGE_TREE: TreeOptions = { seed: SEED, borrowingBytesMin: 1_000_000 };

@@ -3,9 +3,9 @@ import { Prng } from '../../../common/base/prng.ts';
 import { utf8Encode } from '../../../common/base/utf8.ts';
 import { BLOB_CHUNK } from './layout.ts';
 import { TreeLoader } from './loader.ts';
-import { rowOf } from './testing/model.ts';
-import { digestOf } from './testing/walker.ts';
+import { rowOf } from './model.test-helper.ts';
 import { Tree } from './tree.ts';
+import { digestOf } from './walker.test-helper.ts';
 
 const SEED = [3, 4] as const;
 const LARGE_BYTES = 33_000;

@@ -2,9 +2,9 @@ import { expect, test } from 'vitest';
 import { utf8Encode } from '../../../common/base/utf8.ts';
 import { CHUNK_BYTES } from './arena.ts';
 import { TreeLoader } from './loader.ts';
-import { readTree, rowOf } from './testing/model.ts';
-import { digestOf } from './testing/walker.ts';
+import { readTree, rowOf } from './model.test-helper.ts';
 import { Tree } from './tree.ts';
+import { digestOf } from './walker.test-helper.ts';
 
 const SEED = [3, 4] as const;
 const DATA = new Uint8Array(32_000);

@@ -2,10 +2,10 @@ import { expect, test } from 'vitest';
 import { utf8Encode } from '../../../common/base/utf8.ts';
 import { ROWS_PER_CHUNK, type Row } from './layout.ts';
 import { TreeLoader } from './loader.ts';
+import { readTree, rowOf } from './model.test-helper.ts';
 import { Shrinker } from './shrinker.ts';
-import { readTree, rowOf } from './testing/model.ts';
-import { digestOf } from './testing/walker.ts';
 import { Tree } from './tree.ts';
+import { digestOf } from './walker.test-helper.ts';
 
 const SEED = [3, 4] as const;
 const DATA = new Uint8Array(40).fill(7);

@@ -1,14 +1,14 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { DecodeError } from '../../../common/base/reader.ts';
-import { sampleOf } from '../../../common/base/testing/runs.test-helper.ts';
+import { sampleOf } from '../../../common/base/runs.test-helper.ts';
 import { utf8Encode } from '../../../common/base/utf8.ts';
 import { Item } from './format.ts';
 import { ACL_ID, LIST, PATH_HASH, ROW_BYTES, ROW_WORDS, SIDE_WORDS } from './layout.ts';
 import { TreeLoader } from './loader.ts';
-import { readTree, rowOf } from './testing/model.ts';
-import { digestOf } from './testing/walker.ts';
+import { readTree, rowOf } from './model.test-helper.ts';
 import { Tree } from './tree.ts';
+import { digestOf } from './walker.test-helper.ts';
 
 const SEED = [3, 4] as const;
 const OTHER_SEED = [-7, 99] as const;

@@ -1,11 +1,11 @@
 import { crc32 } from 'node:zlib';
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { sampleOf } from '../../../common/base/testing/runs.test-helper.ts';
+import { sampleOf } from '../../../common/base/runs.test-helper.ts';
 import { utf8Encode, utf8Length } from '../../../common/base/utf8.ts';
-import { type Model, type ModelNode, readTree, rowOf } from './testing/model.ts';
-import { digestOf, LISTS, type Step, TreeModelTester } from './testing/walker.ts';
+import { type Model, type ModelNode, readTree, rowOf } from './model.test-helper.ts';
 import type { Tree, TreeOptions } from './tree.ts';
+import { digestOf, LISTS, type Step, TreeModelTester } from './walker.test-helper.ts';
 
 const SEED: TreeOptions['seed'] = [0x01234567, -5];
 /** Rows and chunks beyond 2^20 and 32 GiB, without that much memory. */

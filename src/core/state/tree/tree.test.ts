@@ -3,7 +3,7 @@ import { AssertionError } from '../../../common/base/assert.ts';
 import { utf8Encode } from '../../../common/base/utf8.ts';
 import { Writer } from '../../../common/base/writer.ts';
 import { BLOB_CHUNK } from './layout.ts';
-import { rowOf } from './testing/model.ts';
+import { rowOf } from './model.test-helper.ts';
 import { Tree } from './tree.ts';
 
 const NO_BYTES = new Uint8Array(0);

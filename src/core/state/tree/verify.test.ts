@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { utf8Encode } from '../../../common/base/utf8.ts';
 import { TreeLoader } from './loader.ts';
-import { rowOf } from './testing/model.ts';
+import { rowOf } from './model.test-helper.ts';
 import { Tree } from './tree.ts';
 
 test('verification pauses within the children of one parent, and then completes', () => {

@@ -1,6 +1,6 @@
 import { hexOf } from '../../../common/base/bytes.ts';
 import { LEVEL_SUPPORTED } from '../../../core/state/ensemble.ts';
-import type { ArchiveHealth, HealthReport } from '../health/report.ts';
+import type { ArchiveHealth, HealthReport } from '../../health/report.ts';
 import type { ProcessStatus } from '../process-status.ts';
 import { knownMode } from '../status.ts';
 

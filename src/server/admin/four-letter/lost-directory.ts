@@ -2,7 +2,7 @@
  * The line that `srvr` adds for `data-directory-lost`. A whitelist from ZooKeeper disables `hlth`,
  * and commands would then take the server for one that a restart can repair.
  */
-import type { Condition } from '../../port/service/state.ts';
+import type { Condition } from '../../health/service-state.ts';
 
 const code = 'data-directory-lost';
 

@@ -1,7 +1,7 @@
+import { answersCommands, hasReason, lacksDiskSpace } from '../../health/service-state.ts';
 import type { WordResponse } from '../../port/accept/handshake.ts';
 import type { Connection } from '../../port/connection.ts';
 import type { ServerContext } from '../../port/context.ts';
-import { answersCommands, hasReason, lacksDiskSpace } from '../../port/service/state.ts';
 import { nodeCount, outstandingRequests } from '../metrics/figures.ts';
 import type { ProcessStatus } from '../process-status.ts';
 import { connectionLines } from './connections.ts';

@@ -5,7 +5,7 @@ import {
   HEALTHY,
   type ServiceFacts,
   serviceState,
-} from '../../port/service/state.ts';
+} from '../../health/service-state.ts';
 import { TestServer } from '../../port/test-server.test-helper.ts';
 import type { ProcessStatus } from '../process-status.ts';
 import { versionText } from '../status.ts';

@@ -3,9 +3,9 @@ import {
   type FourLetterWord,
   isFourLetterWord,
 } from '../../../common/protocol/four-letter-words.ts';
+import { answersCommands } from '../../health/service-state.ts';
 import type { WordResponse } from '../../port/accept/handshake.ts';
 import type { Connection } from '../../port/connection.ts';
-import { answersCommands } from '../../port/service/state.ts';
 import { ACCESS, WORDS_OF_ALL_TENANTS } from '../../security/access.ts';
 import type { ProcessStatus } from '../process-status.ts';
 import {

@@ -1,8 +1,8 @@
 import type { ServerResponse } from 'node:http';
 import type { HttpBindings } from '@hono/node-server';
 import { Hono } from 'hono';
+import { STANDALONE, unknownVerdict } from '../../health/ensemble/safe-to-stop.ts';
 import { accessOf } from '../../security/access.ts';
-import { STANDALONE, unknownVerdict } from '../safe-to-stop.ts';
 import { openApiDocument } from './api/openapi.ts';
 import { API_PREFIX, ROUTES } from './api/routes.ts';
 import { retryLater, WATCH_ROUTE } from './api/watch.ts';

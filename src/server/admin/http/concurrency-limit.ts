@@ -1,4 +1,4 @@
-import type { LimitName } from '../../port/service/limits.ts';
+import type { LimitName } from '../../health/limits.ts';
 import type { ProcessStatus } from '../process-status.ts';
 
 /**

@@ -1,6 +1,6 @@
 import { Err } from '../../../common/protocol/constants.ts';
 import { SubtreeError } from '../../../common/subtree/errors.ts';
-import { reasonText, type ServiceState } from '../../port/service/state.ts';
+import { reasonText, type ServiceState } from '../../health/service-state.ts';
 import type { ApiFailure } from './api-types.ts';
 
 /** A request that fails with a status and a JSON reason. */

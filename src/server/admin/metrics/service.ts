@@ -1,4 +1,4 @@
-import { hasReason, lacksDiskSpace, type ServiceState } from '../../port/service/state.ts';
+import { hasReason, lacksDiskSpace, type ServiceState } from '../../health/service-state.ts';
 import type { LimitUsage } from '../limit-usage.ts';
 import type { MetricsSink } from './sink.ts';
 

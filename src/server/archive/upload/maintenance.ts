@@ -1,5 +1,5 @@
 import { hexOf } from '../../../common/base/bytes.ts';
-import { readAncestors } from '../../datadir/ancestors.ts';
+import { readAncestors } from '../../cluster/lineage/ancestors-file.ts';
 import { Catalog, type Chain } from '../catalog.ts';
 import { hostKey } from '../hosts.ts';
 import { ListingTooLargeError } from '../listing.ts';

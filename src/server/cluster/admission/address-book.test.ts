@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { crc32 } from '../../../common/base/crc32.ts';
-import { genesisMembership } from '../../../core/state/testing/commands.ts';
+import { genesisMembership } from '../../../core/state/commands.test-helper.ts';
 import { PeerAddressBook, type PeerAddressBookOptions } from './address-book.ts';
 
 it('derives the addresses again when the membership or the trust in the log changes', () => {

@@ -3,7 +3,7 @@ import { type Configuration, isVoterIn } from '../../../core/paxos/configuration
 import { type QuorumSpec, Quorums } from '../../../core/paxos/quorum.ts';
 import type { Timeouts } from '../../config/timeouts.ts';
 import { answering, awaitedIn, type PollResult, serverIdsOf } from '../peer-poll.ts';
-import type { ProbeReply } from '../reconciler/probe.ts';
+import type { ProbeReply } from './probe.ts';
 
 export interface Voters {
   readonly serverId: number;

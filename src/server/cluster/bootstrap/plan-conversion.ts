@@ -1,7 +1,7 @@
 import { sameBytes } from '../../../common/base/bytes.ts';
 import { type QuorumSpec, Quorums } from '../../../core/paxos/quorum.ts';
+import type { ProbeReply } from '../admission/probe.ts';
 import { answering, latest, type PollResult, serverIdsOf } from '../peer-poll.ts';
-import type { ProbeReply } from '../reconciler/probe.ts';
 import type { BootstrapSummary } from './summary.ts';
 
 /** The voters that must be empty before a conversion. */

@@ -1,8 +1,8 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { NodeChecksums } from '../../../common/io/node/checksums.ts';
+import { testCrc } from '../../../core/paxos/chain.test-helper.ts';
 import type { Entry } from '../../../core/paxos/entry.ts';
-import { testCrc } from '../../../core/paxos/testing/chain.ts';
 import { chainHash, GENESIS_HASH } from '../../storage/log/record.ts';
 import { fromCarried, hasValidHash, toCarried } from './entries.ts';
 

@@ -1,11 +1,11 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { GOSSIP_PACKET_BYTES_MAX } from '../../../common/base/limits.ts';
-import { fuzzCount } from '../../../common/base/testing/runs.test-helper.ts';
+import { fuzzCount } from '../../../common/base/runs.test-helper.ts';
 import { NodeChecksums } from '../../../common/io/node/checksums.ts';
 import { NodeCiphers } from '../../../common/io/node/crypto/ciphers.ts';
 import { NodeSecrets } from '../../../common/io/node/crypto/secrets.ts';
-import { message as messages } from '../../../core/gossip/testing/arbitraries.ts';
+import { message as messages } from '../../../core/gossip/arbitraries.test-helper.ts';
 import { GossipEncryption } from './encryption.ts';
 import { GossipFrameCodec } from './frames.ts';
 

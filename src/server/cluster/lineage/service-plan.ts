@@ -89,7 +89,7 @@ export function planService(facts: LineageFacts, before: readonly ServiceHold[])
   return { holds, barsElections, conflict, misplaced, successor: successorToJoin(facts) };
 }
 
-/** The table of states in `server/runtime/lineage/README.md`: what one answer does to a hold. */
+/** The table of states in `server/cluster/lineage/README.md`: what one answer does to a hold. */
 function causeOf(
   facts: LineageFacts,
   one: Neighbor,

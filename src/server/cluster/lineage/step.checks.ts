@@ -4,7 +4,7 @@ import type { Neighbor, ServiceHold, ServicePlan } from './service-plan.ts';
 import type { LineageAction, LineageState, LineageStep, StepFacts } from './step.ts';
 import { isOfEnsemble } from './summary.ts';
 
-/** Compares a step with the rules in `server/runtime/lineage/README.md`. */
+/** Compares a step with the rules in `server/cluster/lineage/README.md`. */
 export function checkStep(before: LineageState, facts: StepFacts, step: LineageStep): void {
   const { state, actions } = step;
   check(before.look !== 'over' || state.look === 'over', 'the look for relatives never resumes');

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { OBSERVER_TAIL_BYTES, OBSERVER_TAIL_SLOTS } from '../../../common/base/limits.ts';
+import { testCrc } from '../../../core/paxos/chain.test-helper.ts';
 import type { Entry } from '../../../core/paxos/entry.ts';
-import { testCrc } from '../../../core/paxos/testing/chain.ts';
 import { ObserverLogTail } from './tail.ts';
 
 const ANCHOR = { slot: 10, hash: hashOf(10) };

@@ -3,7 +3,7 @@ import { expect, it } from 'vitest';
 import { hexOf } from '../../../common/base/bytes.ts';
 import { Prng } from '../../../common/base/prng.ts';
 import { DecodeError, Reader } from '../../../common/base/reader.ts';
-import { fuzzCount } from '../../../common/base/testing/runs.test-helper.ts';
+import { fuzzCount } from '../../../common/base/runs.test-helper.ts';
 import { putCount } from '../../../common/base/varint.ts';
 import { Writer } from '../../../common/base/writer.ts';
 import type { SessionReport, Touch } from '../../../core/liveness/messages.ts';

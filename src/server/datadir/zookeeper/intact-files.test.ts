@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { RECORD_BYTES_MAX } from './format.ts';
+import { TransactionLogBuilder } from './history.test-helper.ts';
 import { read } from './reader.test-helper.ts';
-import { TransactionLogBuilder } from './testing/history.ts';
 
 const inCharset = (limit: number) => (path: string) =>
   Buffer.from([...path].map((one) => (one.charCodeAt(0) > limit ? 0x3f : one.charCodeAt(0))));

@@ -2,7 +2,7 @@ import { gzipSync } from 'node:zlib';
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { viewOf } from '../../../common/base/bytes.ts';
-import { fuzzCount } from '../../../common/base/testing/runs.test-helper.ts';
+import { fuzzCount } from '../../../common/base/runs.test-helper.ts';
 import { StorageError } from '../../storage/errors.ts';
 import { adler32 } from './adler32.ts';
 import { contents, type Files, read, sample, snappy } from './reader.test-helper.ts';

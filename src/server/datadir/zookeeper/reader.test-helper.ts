@@ -7,8 +7,8 @@ import { StateLoader } from '../../../core/state/loader.ts';
 import type { State } from '../../../core/state/state.ts';
 import { nextInPreorder } from '../../../core/state/tree/preorder.ts';
 import { zooKeeperDirectories } from './directory.ts';
+import { TransactionLogBuilder, writeFiles } from './history.test-helper.ts';
 import { type ZooKeeperData, ZooKeeperReader } from './reader.ts';
-import { TransactionLogBuilder, writeFiles } from './testing/history.ts';
 
 export type Files = Record<string, Uint8Array>;
 

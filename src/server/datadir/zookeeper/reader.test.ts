@@ -4,9 +4,10 @@ import { viewOf } from '../../../common/base/bytes.ts';
 import { Op } from '../../../common/protocol/constants.ts';
 import { sessionPassword } from '../../../common/protocol/session-password.ts';
 import { CommandKind } from '../../../core/state/command.ts';
-import { openingBody } from '../../../core/state/testing/commands.ts';
-import { Harness } from '../../../core/state/testing/harness.ts';
+import { openingBody } from '../../../core/state/commands.test-helper.ts';
+import { Harness } from '../../../core/state/harness.test-helper.ts';
 import { adler32 } from './adler32.ts';
+import { TransactionLogBuilder, writeFiles } from './history.test-helper.ts';
 import {
   contents,
   DIRECTORY,
@@ -16,7 +17,6 @@ import {
   sample,
   snappy,
 } from './reader.test-helper.ts';
-import { TransactionLogBuilder, writeFiles } from './testing/history.ts';
 
 const hex = (zxid: number) => zxid.toString(16);
 const LOG = 'log.100000001';

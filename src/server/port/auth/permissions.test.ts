@@ -32,7 +32,7 @@ import { multiRequests } from '../../../common/protocol/multi.ts';
 import { operations } from '../../../common/protocol/operations.ts';
 import { OP_CHECK_POLICY, OP_GET_POLICY } from '../../../common/protocol/policy.ts';
 import { type RecordName, records } from '../../../common/protocol/records.ts';
-import { ANY_STAT, encodeWrite, type Write } from '../../../core/state/testing/commands.ts';
+import { ANY_STAT, encodeWrite, type Write } from '../../../core/state/commands.test-helper.ts';
 import { recordingAudit } from '../audit/audit.test-helper.ts';
 import type { ServerLimits } from '../context.ts';
 import { operationOf } from '../dispatch/opcodes.ts';

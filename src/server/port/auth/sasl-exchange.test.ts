@@ -4,7 +4,7 @@ import { expect, it, vi } from 'vitest';
 import { DigestMd5 } from '../../../client/digest-md5.ts';
 import { memoryBudget } from '../../../common/base/memory-budget.ts';
 import { Reader } from '../../../common/base/reader.ts';
-import { fuzzCount } from '../../../common/base/testing/runs.test-helper.ts';
+import { fuzzCount } from '../../../common/base/runs.test-helper.ts';
 import type { GssContext } from '../../../common/io/gssapi.ts';
 import { Err, Op, Perm } from '../../../common/protocol/constants.ts';
 import { Acl } from '../../../core/state/acl.ts';

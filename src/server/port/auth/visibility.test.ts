@@ -14,7 +14,7 @@ import { encodeRecord } from '../../../common/protocol/codec.ts';
 import { CreateMode, Err, Op, Perm } from '../../../common/protocol/constants.ts';
 import { EXACT_PATH, GuardAction } from '../../../common/protocol/exact.ts';
 import { type PolicyDocument, RULES_PATH } from '../../../common/protocol/policy.ts';
-import { encodeWrite, type Write } from '../../../core/state/testing/commands.ts';
+import { encodeWrite, type Write } from '../../../core/state/commands.test-helper.ts';
 import { Session } from '../keeper/keeper.test-helper.ts';
 import { A, auth, B, Shared } from '../policy/shared.test-helper.ts';
 import { connectRequest, pathBody, request } from '../server.test-helper.ts';

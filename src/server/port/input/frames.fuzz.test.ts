@@ -1,13 +1,13 @@
 import { describe, expect, it } from 'vitest';
 import { SEED } from '../../../../test/lib/seed.mjs';
 import { Reader } from '../../../common/base/reader.ts';
-import { fuzzCount } from '../../../common/base/testing/runs.test-helper.ts';
+import { fuzzCount } from '../../../common/base/runs.test-helper.ts';
 import type { Writer } from '../../../common/base/writer.ts';
 import { Op } from '../../../common/protocol/constants.ts';
 import { EXACT_PATH } from '../../../common/protocol/exact.ts';
 import { KeeperPath } from '../../../common/protocol/keeper.ts';
 import type { MultiOp } from '../../../common/protocol/multi.ts';
-import { ANY_STAT } from '../../../core/state/testing/commands.ts';
+import { ANY_STAT } from '../../../core/state/commands.test-helper.ts';
 import { load } from '../../config/load.test-helper.ts';
 import { type SaslConfig, SaslService } from '../../security/sasl/service.ts';
 import { recordingAudit } from '../audit/audit.test-helper.ts';

@@ -1,9 +1,9 @@
 import { JUTE_MAXBUFFER_DEFAULT } from '../../../common/base/limits.ts';
 import type { Clock } from '../../../common/io/clock.ts';
 import type { Logger } from '../../../common/io/logger.ts';
+import { FIND_PATH } from '../../health/reasons/clients.ts';
+import type { Condition } from '../../health/service-state.ts';
 import type { SessionId } from '../../replica/sessions/session-ids.ts';
-import { FIND_PATH } from '../service/reasons/clients.ts';
-import type { Condition } from '../service/state.ts';
 import { sessionText } from '../session-text.ts';
 import type { RequestSummary } from './request-summary.ts';
 

@@ -2,18 +2,18 @@
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { sameBytes } from '../../../common/base/bytes.ts';
-import { sampleOf } from '../../../common/base/testing/runs.test-helper.ts';
+import { sampleOf } from '../../../common/base/runs.test-helper.ts';
 import { utf8Encode } from '../../../common/base/utf8.ts';
 import { Writer } from '../../../common/base/writer.ts';
 import { CreateMode, Err, Op } from '../../../common/protocol/constants.ts';
 import { CommandKind } from '../../../core/state/command.ts';
+import { openEpochBody, type Write } from '../../../core/state/commands.test-helper.ts';
 import { LEVEL_SUPPORTED } from '../../../core/state/ensemble.ts';
-import { openEpochBody, type Write } from '../../../core/state/testing/commands.ts';
 import {
   copyBySnapshot,
   Harness,
   type HarnessClient,
-} from '../../../core/state/testing/harness.ts';
+} from '../../../core/state/harness.test-helper.ts';
 import type { Row } from '../../../core/state/tree/layout.ts';
 import type { Shrinker } from '../../../core/state/tree/shrinker.ts';
 import { ChildListCache } from './child-lists.ts';

@@ -1,6 +1,6 @@
 import { PATH_LIMITS, TENANT_LIMITS } from '../../../common/protocol/policy.ts';
+import { ALERT_THRESHOLDS } from '../../health/alert-thresholds.ts';
 import type { ServerContext } from '../context.ts';
-import { ALERT_THRESHOLDS } from '../service/alert-thresholds.ts';
 import { currentUsage, pathUsage } from './usage.ts';
 
 export interface NearLimit {

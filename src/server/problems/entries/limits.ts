@@ -1,4 +1,4 @@
-import { LIMITS, type LimitName } from '../../port/service/limits.ts';
+import { LIMITS, type LimitName } from '../../health/limits.ts';
 import type { Entries, ProblemDetails } from '../problem.ts';
 
 /**

@@ -1,14 +1,14 @@
 import { describe, expect, it } from 'vitest';
 import { Writer } from '../../../common/base/writer.ts';
 import { SimClock } from '../../../common/io/memory/clock.ts';
+import { testCrc } from '../../../core/paxos/chain.test-helper.ts';
 import { beginStopSign } from '../../../core/paxos/configuration.ts';
 import { type Entry, EntryKind } from '../../../core/paxos/entry.ts';
-import { testCrc } from '../../../core/paxos/testing/chain.ts';
-import { singleNodeOptions } from '../../../core/paxos/testing/single-node.ts';
+import { singleNodeOptions } from '../../../core/paxos/single-node.test-helper.ts';
 import { CommandKind } from '../../../core/state/command.ts';
+import { encodeCommand, openEpochBody } from '../../../core/state/commands.test-helper.ts';
 import { LEVEL_SUPPORTED } from '../../../core/state/ensemble.ts';
 import { State } from '../../../core/state/state.ts';
-import { encodeCommand, openEpochBody } from '../../../core/state/testing/commands.ts';
 import { Applier } from './applier.ts';
 
 /** An entry of chunk markers, numbered from `first`. */

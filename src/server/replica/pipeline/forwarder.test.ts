@@ -4,7 +4,7 @@ import { SimClock } from '../../../common/io/memory/clock.ts';
 import { Op } from '../../../common/protocol/constants.ts';
 import type { Ballot } from '../../../core/paxos/ballot.ts';
 import { CommandKind } from '../../../core/state/command.ts';
-import { encodeCommand } from '../../../core/state/testing/commands.ts';
+import { encodeCommand } from '../../../core/state/commands.test-helper.ts';
 import { NO_PEERS } from '../peer-port.ts';
 import { Forwarder, type ForwarderOptions } from './forwarder.ts';
 import { Outbox } from './outbox.ts';

@@ -16,7 +16,7 @@ import {
   CommandHeader,
   CommandKind,
 } from '../../../core/state/command.ts';
-import { type CommandInput, encodeCommand } from '../../../core/state/testing/commands.ts';
+import { type CommandInput, encodeCommand } from '../../../core/state/commands.test-helper.ts';
 import { FULL_BATCH_BYTES } from './batch-builder.ts';
 import { ProposalQueue } from './proposal-queue.ts';
 

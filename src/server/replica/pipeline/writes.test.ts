@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
+import { testCrc } from '../../../core/paxos/chain.test-helper.ts';
 import type { Entry } from '../../../core/paxos/entry.ts';
 import type { HardState } from '../../../core/paxos/hard-state.ts';
 import type { DiskWrite } from '../../../core/paxos/output.ts';
-import { testCrc } from '../../../core/paxos/testing/chain.ts';
-import { singleNodeOptions } from '../../../core/paxos/testing/single-node.ts';
+import { singleNodeOptions } from '../../../core/paxos/single-node.test-helper.ts';
 import { DiskWriteQueue } from './writes.ts';
 
 type Done = (error: Error | null) => void;

@@ -14,7 +14,7 @@ import { errorOf } from '../../../common/base/error-of.ts';
 import { inTime } from '../../../common/io/clock.ts';
 import { DiskError, isDiskError } from '../../../common/io/disk.ts';
 import { type PeriodicTask, schedulerOf } from '../../../common/io/scheduler.ts';
-import type { Condition } from '../../port/service/state.ts';
+import type { Condition } from '../../health/service-state.ts';
 import type { MissingFiles } from '../../storage/deleted-files/missing-file-restorer.ts';
 import type { StoredReplica } from './corruption.ts';
 import type { LastSnapshotSaver } from './last-snapshot-saver.ts';

@@ -6,8 +6,8 @@ import {
   adviceToSave,
   COPY_AWAY,
   COPY_OUT,
-} from '../../port/service/lost-directory-advice.ts';
-import type { Condition } from '../../port/service/state.ts';
+} from '../../health/lost-directory-advice.ts';
+import type { Condition } from '../../health/service-state.ts';
 import type { Replica } from '../../replica/replica.ts';
 import type { Snapshotter } from '../../replica/snapshotter.ts';
 import { pathsOf, type StoragePaths } from '../../storage/files.ts';

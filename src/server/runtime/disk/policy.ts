@@ -10,7 +10,7 @@
 import type { Clock } from '../../../common/io/clock.ts';
 import type { Logger } from '../../../common/io/logger.ts';
 import { checksIn } from '../../../common/io/schedule.ts';
-import type { Condition } from '../../port/service/state.ts';
+import type { Condition } from '../../health/service-state.ts';
 import type { Replica } from '../../replica/replica.ts';
 import { slowDiskConditions } from './slow-disk.ts';
 

@@ -1,5 +1,5 @@
-import { ALERT_THRESHOLDS } from '../../port/service/alert-thresholds.ts';
-import type { Condition } from '../../port/service/state.ts';
+import { ALERT_THRESHOLDS } from '../../health/alert-thresholds.ts';
+import type { Condition } from '../../health/service-state.ts';
 import type { DiskWriteQueue } from '../../replica/pipeline/writes.ts';
 
 /** An idle server makes no new measurement, so the last one must expire. */

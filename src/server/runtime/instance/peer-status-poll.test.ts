@@ -1,9 +1,9 @@
 import { expect, it } from 'vitest';
 import { healthReportOf } from '../../admin/four-letter/health.ts';
 import { ENSEMBLE, STATUS } from '../../admin/four-letter/words.test-helper.ts';
-import { assess } from '../../admin/health/assess.ts';
 import { NOT_READY } from '../../cluster/transport/listener.ts';
-import { HEALTHY, serviceState } from '../../port/service/state.ts';
+import { assess } from '../../health/ensemble/assess.ts';
+import { HEALTHY, serviceState } from '../../health/service-state.ts';
 import { PeerStatusPoll } from './peer-status-poll.ts';
 
 function quorumOf(ids: number[]) {

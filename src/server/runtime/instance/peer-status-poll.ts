@@ -2,15 +2,19 @@ import { DecodeError, type Reader } from '../../../common/base/reader.ts';
 import { type Clock, inTime } from '../../../common/io/clock.ts';
 import type { QuorumSpec } from '../../../core/paxos/quorum.ts';
 import { healthReportOf } from '../../admin/four-letter/health.ts';
-import { stopVerdictOf } from '../../admin/health/assess.ts';
-import type { EnsemblePoll, PolledMember } from '../../admin/health/facts.ts';
-import type { HealthReport } from '../../admin/health/report.ts';
 import type { ProcessStatus } from '../../admin/process-status.ts';
-import { NOT_A_VOTER, type StopVerdict, type VoterReport } from '../../admin/safe-to-stop.ts';
 import { OTHER_ENSEMBLE, OTHER_SERVER } from '../../cluster/transport/listener.ts';
 import type { PeerAddress } from '../../cluster/transport/peers.ts';
 import { type PeerQuestions, takeJson } from '../../cluster/transport/questions.ts';
-import { answersCommands } from '../../port/service/state.ts';
+import { stopVerdictOf } from '../../health/ensemble/assess.ts';
+import type { EnsemblePoll, PolledMember } from '../../health/ensemble/facts.ts';
+import {
+  NOT_A_VOTER,
+  type StopVerdict,
+  type VoterReport,
+} from '../../health/ensemble/safe-to-stop.ts';
+import type { HealthReport } from '../../health/report.ts';
+import { answersCommands } from '../../health/service-state.ts';
 import type { ReplicatedRole } from '../roles/replicated.ts';
 
 /**

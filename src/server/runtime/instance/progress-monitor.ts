@@ -1,6 +1,6 @@
 import { SCHEDULE } from '../../../common/io/schedule.ts';
 import type { Timeouts } from '../../config/timeouts.ts';
-import type { Condition } from '../../port/service/state.ts';
+import type { Condition } from '../../health/service-state.ts';
 import type { Replica } from '../../replica/replica.ts';
 
 export const PROGRESS_CHECK_MS: number = SCHEDULE.writeProgress.periodMs;

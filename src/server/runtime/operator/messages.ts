@@ -1,6 +1,4 @@
 import type { ServerLargeMessage, SessionList, Top } from '../../admin/activity/report.ts';
-import type { PolledMember } from '../../admin/health/facts.ts';
-import type { HealthReport } from '../../admin/health/report.ts';
 import type { EnsembleConflict } from '../../admin/status.ts';
 import type { ArchiveComparison } from '../../archive/compare.ts';
 import type { Transferred } from '../../cluster/leadership/transfer.ts';
@@ -8,6 +6,8 @@ import type { RecoveryPlan } from '../../cluster/lineage/recovery-plan.ts';
 import type { Rejoining } from '../../cluster/lineage/rejoining.ts';
 import type { ComparedSide, ConflictSide } from '../../cluster/lineage/sides.ts';
 import type { ArchiveConfig } from '../../config/archive-location.ts';
+import type { PolledMember } from '../../health/ensemble/facts.ts';
+import type { HealthReport } from '../../health/report.ts';
 
 /** The JSON of an operator request (`port/accept/operator-request.ts`), without its credentials. */
 export type OperatorCommand =

@@ -3,7 +3,7 @@ import { SimClock } from '../../../common/io/memory/clock.ts';
 import { LagMeter } from '../../../core/liveness/lag-meter.ts';
 import { STANDALONE_CONFIGURATION } from '../../cluster/voters.ts';
 import { DEFAULT_TIMEOUTS } from '../../config/timeouts.ts';
-import { HEALTHY, serviceState } from '../../port/service/state.ts';
+import { HEALTHY, serviceState } from '../../health/service-state.ts';
 import type { Replica } from '../../replica/replica.ts';
 import { DiskFaultPolicy } from '../disk/policy.ts';
 import { EnsembleAvailability } from './availability.ts';

@@ -1,6 +1,6 @@
 import type { PeerIo } from '../../cluster/transport/listener.ts';
 import type { RecentRefusals } from '../../cluster/transport/refusals.ts';
-import { type Condition, conditionIf } from '../../port/service/state.ts';
+import { type Condition, conditionIf } from '../../health/service-state.ts';
 import type { Replica } from '../../replica/replica.ts';
 
 /** Why the peers give this server no data. One leader that accepts it is enough. */

@@ -7,12 +7,15 @@ import { Quorums } from '../../../core/paxos/quorum.ts';
 import type { Membership } from '../../../core/state/membership.ts';
 import { distinct } from '../../cluster/admission/address-book.ts';
 import { quorumAddresses } from '../../cluster/admission/addresses.ts';
+import type { MemberAdmission } from '../../cluster/admission/member-admission.ts';
 import type { PeerNotesStore } from '../../cluster/admission/peer-notes-store.ts';
 import type { StartupWatermarks } from '../../cluster/admission/startup-watermarks.ts';
 import type { Fetcher } from '../../cluster/catch-up/fetcher.ts';
 import { parseAddress } from '../../cluster/gossip/address.ts';
+import type { GossipAgent } from '../../cluster/gossip/agent.ts';
+import type { LineageDriver } from '../../cluster/lineage/driver.ts';
 import { isDynamicObserver } from '../../cluster/observers/origin.ts';
-import { addressesInFiles, type ServerLines } from '../../cluster/reconciler/server-lines.ts';
+import { addressesInFiles, type ServerLines } from '../../cluster/reconfig/server-lines.ts';
 import type { DataGuard } from '../../cluster/security/data-guard.ts';
 import { type Hello, Purpose } from '../../cluster/transport/hello.ts';
 import {
@@ -23,9 +26,6 @@ import {
 import type { NonMemberIdentities } from '../../cluster/transport/non-members.ts';
 import type { PeerAddress, PeerConnections } from '../../cluster/transport/peers.ts';
 import type { Replica } from '../../replica/replica.ts';
-import type { GossipAgent } from '../gossip/agent.ts';
-import type { LineageDriver } from '../lineage/lineage.ts';
-import type { MemberAdmission } from './member-admission.ts';
 import type { PeeringOptions } from './peering.ts';
 import type { ReplicatedRole } from './replicated.ts';
 

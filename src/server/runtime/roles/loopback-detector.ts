@@ -3,7 +3,7 @@ import { isVoter } from '../../../common/protocol/ensemble-text.ts';
 import { isLoopbackHost } from '../../../common/protocol/server-line.ts';
 import type { PeerListener } from '../../cluster/transport/listener.ts';
 import type { EnsembleConfig } from '../../config/server-config.ts';
-import type { Condition } from '../../port/service/state.ts';
+import type { Condition } from '../../health/service-state.ts';
 import type { Platform } from '../io.ts';
 
 /**

@@ -4,9 +4,11 @@ import { hasWildcard, type ServerLine } from '../../../common/protocol/server-li
 import type { Entry } from '../../../core/paxos/entry.ts';
 import { type Member, type Membership, membershipText } from '../../../core/state/membership.ts';
 import type { ProcessStatus } from '../../admin/process-status.ts';
+import type { BootstrapGate } from '../../archive/bootstrap-gate.ts';
 import { pointsAtLog } from '../../cluster/admission/addresses.ts';
 import { initialNotes } from '../../cluster/admission/initial-notes.ts';
 import { PeerNotesStore } from '../../cluster/admission/peer-notes-store.ts';
+import { serveProbes } from '../../cluster/admission/probe.ts';
 import { StartupWatermarks } from '../../cluster/admission/startup-watermarks.ts';
 import { boundTo, NEVER_USED } from '../../cluster/admission/used-addresses.ts';
 import {
@@ -24,10 +26,15 @@ import type { BootstrapObstacle } from '../../cluster/bootstrap/plan.ts';
 import { type Seed, SPENT } from '../../cluster/bootstrap/seeds.ts';
 import { type KnownMember, serveBootstrap } from '../../cluster/bootstrap/summary.ts';
 import { publishedServers } from '../../cluster/bootstrap/texts.ts';
+import { type GossipEndpoint, memberEndpoint } from '../../cluster/gossip/meta.ts';
 import type { JoinSettings } from '../../cluster/lineage/dispute.ts';
+import { LineageDriver } from '../../cluster/lineage/driver.ts';
 import { answering } from '../../cluster/peer-poll.ts';
-import { serveProbes } from '../../cluster/reconciler/probe.ts';
-import type { ServerLines } from '../../cluster/reconciler/server-lines.ts';
+import { loadServerLines, logVoterMismatch } from '../../cluster/reconfig/load-server-lines.ts';
+import { LocalConfigUpdater } from '../../cluster/reconfig/local-config-updater.ts';
+import { PublishedAddress } from '../../cluster/reconfig/published-address.ts';
+import type { ServerLines } from '../../cluster/reconfig/server-lines.ts';
+import type { StartOverRequest } from '../../cluster/start-over.ts';
 import { NonMemberIdentities } from '../../cluster/transport/non-members.ts';
 import {
   bootstrapText,
@@ -42,18 +49,12 @@ import type { Directories } from '../../datadir/offline.ts';
 import type { Recovered } from '../../datadir/recover.ts';
 import type { Restored } from '../../datadir/restore.ts';
 import { CONFLICTING, listSetAside, type SetAside, UNUSED } from '../../datadir/set-aside.ts';
-import type { Condition } from '../../port/service/state.ts';
+import type { Condition } from '../../health/service-state.ts';
 import { loadOrCreateIdentity } from '../../storage/directory/identity.ts';
 import { entryChecksums } from '../../storage/log/record.ts';
-import type { BootstrapGate } from '../archive/bootstrap-gate.ts';
-import { type GossipEndpoint, memberEndpoint } from '../gossip/meta.ts';
 import type { Io } from '../io.ts';
-import { LineageDriver } from '../lineage/lineage.ts';
-import { LocalConfigUpdater } from '../reconfig/local-config-updater.ts';
-import { PublishedAddress } from '../reconfig/published-address.ts';
 import { createHistory } from '../seed/create-history.ts';
 import { isIncomplete } from '../startup/history.ts';
-import type { StartOverRequest } from '../startup/start-over.ts';
 import type { BootstrapResult } from './bootstrap.ts';
 import { convertStandaloneData } from './conversion.ts';
 import { fetchFirstSnapshot } from './first-snapshot.ts';
@@ -64,7 +65,6 @@ import { openQuorumPort } from './quorum-port.ts';
 import { rejectedCredentials } from './rejected-credentials.ts';
 import { ReplicatedRole } from './replicated.ts';
 import type { Preparing, ServerRole } from './role.ts';
-import { loadServerLines, logVoterMismatch } from './server-lines.ts';
 
 /**
  * How long after a take-over the handoff is offered to preloaded peers. A peer that asks later

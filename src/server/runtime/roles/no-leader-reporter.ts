@@ -1,9 +1,9 @@
 import { addressText } from '../../../common/base/format.ts';
 import { checksIn } from '../../../common/io/schedule.ts';
 import { isVoterIn } from '../../../core/paxos/configuration.ts';
-import { type Diagnosis, diagnose } from '../../admin/diagnosis.ts';
 import type { PeerAddress } from '../../cluster/transport/peers.ts';
-import type { Condition } from '../../port/service/state.ts';
+import { type Diagnosis, diagnose } from '../../health/diagnosis.ts';
+import type { Condition } from '../../health/service-state.ts';
 import type { Replica } from '../../replica/replica.ts';
 import type { KnownPeers, MemberPeeringOptions } from './known-peers.ts';
 import type { StartWaitState } from './peering.ts';

@@ -5,12 +5,12 @@ import { SimClock } from '../../../common/io/memory/clock.ts';
 import { NodeChecksums } from '../../../common/io/node/checksums.ts';
 import { NodeSecrets } from '../../../common/io/node/crypto/secrets.ts';
 import type { Membership } from '../../../core/state/membership.ts';
+import type { GossipAgent } from '../../cluster/gossip/agent.ts';
 import { MemoryNetwork } from '../../cluster/transport/memory-network.test-helper.ts';
 import { peerTime } from '../../cluster/transport/peer-timeouts.test-helper.ts';
 import { DEFAULT_TIMEOUTS as timeouts } from '../../config/timeouts.ts';
 import type { Replica } from '../../replica/replica.ts';
 import { EventLoopTurn } from '../../replica/turn.ts';
-import type { GossipAgent } from '../gossip/agent.ts';
 import { ObserverPeering } from './observer-peering.ts';
 
 /** An observer that is connected only by gossip, and the entries that its replica receives. */

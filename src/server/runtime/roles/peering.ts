@@ -1,17 +1,17 @@
 import type { Anchor } from '../../../common/base/anchor.ts';
 import type { Membership } from '../../../core/state/membership.ts';
+import type { GossipAgent, GossipReader } from '../../cluster/gossip/agent.ts';
 import type { DataGuard } from '../../cluster/security/data-guard.ts';
+import type { StartOver } from '../../cluster/start-over.ts';
 import type { PeerAddress } from '../../cluster/transport/peers.ts';
 import type { ServerConfig } from '../../config/server-config.ts';
-import type { Condition } from '../../port/service/state.ts';
+import type { Condition } from '../../health/service-state.ts';
 import type { PeerPort } from '../../replica/peer-port.ts';
 import type { Replica } from '../../replica/replica.ts';
 import type { Snapshotter } from '../../replica/snapshotter.ts';
 import type { Storage } from '../../storage/storage.ts';
 import type { VoterDisks } from '../disk/policy.ts';
-import type { GossipAgent, GossipReader } from '../gossip/agent.ts';
 import type { Io } from '../io.ts';
-import type { StartOver } from '../startup/start-over.ts';
 
 export interface PeeringOptions {
   readonly io: Io;

@@ -1,6 +1,6 @@
 import { quorumAddresses } from '../../cluster/admission/addresses.ts';
-import { codesWhere, REASONS, type ReasonCode } from '../../port/service/reasons.ts';
-import type { Condition } from '../../port/service/state.ts';
+import { codesWhere, REASONS, type ReasonCode } from '../../health/reasons.ts';
+import type { Condition } from '../../health/service-state.ts';
 import type { ReplicatedRole } from './replicated.ts';
 
 const CODES = codesWhere((row) => row.rejected) as readonly ReasonCode[];

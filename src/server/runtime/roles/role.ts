@@ -1,17 +1,17 @@
 import type { Configuration } from '../../../core/paxos/configuration.ts';
 import type { Entry } from '../../../core/paxos/entry.ts';
 import type { Membership } from '../../../core/state/membership.ts';
+import type { GossipRole } from '../../cluster/gossip/meta.ts';
+import type { LineageDriver } from '../../cluster/lineage/driver.ts';
+import type { LocalConfigUpdater } from '../../cluster/reconfig/local-config-updater.ts';
+import type { StartOverRequest } from '../../cluster/start-over.ts';
 import type { EnsembleConfig } from '../../config/server-config.ts';
 import type { Recovered } from '../../datadir/recover.ts';
 import type { Replica } from '../../replica/replica.ts';
 import type { Storage } from '../../storage/storage.ts';
 import type { DiskFaultPolicy } from '../disk/policy.ts';
-import type { GossipRole } from '../gossip/meta.ts';
-import type { LineageDriver } from '../lineage/lineage.ts';
-import type { LocalConfigUpdater } from '../reconfig/local-config-updater.ts';
 import type { DirectoryContents } from '../startup/inspect.ts';
 import type { Preparation } from '../startup/plan-history.ts';
-import type { StartOverRequest } from '../startup/start-over.ts';
 import type { Availability } from './availability.ts';
 import type { Peering, PeeringOptions } from './peering.ts';
 

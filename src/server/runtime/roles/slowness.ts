@@ -1,6 +1,6 @@
 import type { FrameStream } from '../../cluster/transport/frames.ts';
 import { RESET_INTERVAL_MS } from '../../config/timeouts.ts';
-import type { Condition } from '../../port/service/state.ts';
+import type { Condition } from '../../health/service-state.ts';
 import { TICK_MS } from '../../replica/consensus-timer.ts';
 
 /** A frame that takes this long shows a slow link. A pause in the middle of one takes few reads. */

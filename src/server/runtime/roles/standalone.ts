@@ -2,17 +2,17 @@ import { sleep } from '../../../common/io/clock.ts';
 import { SCHEDULE } from '../../../common/io/schedule.ts';
 import { startTask } from '../../../common/io/scheduler.ts';
 import type { Configuration } from '../../../core/paxos/configuration.ts';
+import { configuredEndpoint, type GossipEndpoint } from '../../cluster/gossip/meta.ts';
+import type { LineageDriver } from '../../cluster/lineage/driver.ts';
 import { STANDALONE_CONFIGURATION, STANDALONE_SERVER_ID } from '../../cluster/voters.ts';
 import type { EnsembleConfig, GossipConfig } from '../../config/server-config.ts';
 import type { Recovered } from '../../datadir/recover.ts';
-import { HEALTHY } from '../../port/service/state.ts';
+import { HEALTHY } from '../../health/service-state.ts';
 import { EventLoopTurn } from '../../replica/turn.ts';
-import { configuredEndpoint, type GossipEndpoint } from '../gossip/meta.ts';
 import type { Platform } from '../io.ts';
-import type { LineageDriver } from '../lineage/lineage.ts';
-import type { StandalonePort } from '../lineage/standalone-port.ts';
 import type { Availability } from './availability.ts';
 import type { InstanceParts, Preparing, ServerRole } from './role.ts';
+import type { StandalonePort } from './standalone-port.ts';
 
 type StandaloneIo = Pick<Platform, 'clock' | 'secrets'>;
 

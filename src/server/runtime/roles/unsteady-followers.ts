@@ -1,7 +1,7 @@
 import type { PaxosStatus } from '../../../core/paxos/status.ts';
 import type { PeerConnections } from '../../cluster/transport/peers.ts';
 import { RESET_INTERVAL_MS } from '../../config/timeouts.ts';
-import type { Condition } from '../../port/service/state.ts';
+import type { Condition } from '../../health/service-state.ts';
 import { TICK_MS } from '../../replica/consensus-timer.ts';
 
 /** A restart is one silence, and a snapshot that it then installs is another. */

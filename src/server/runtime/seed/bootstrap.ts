@@ -6,12 +6,12 @@ import {
   hasOtherVoters,
 } from '../../../core/paxos/configuration.ts';
 import type { State } from '../../../core/state/state.ts';
+import type { BootstrapGate } from '../../archive/bootstrap-gate.ts';
 import { ReplacedError } from '../../cluster/bootstrap/ensemble-bootstrap.ts';
 import { epochAfter, type Seed, SPENT } from '../../cluster/bootstrap/seeds.ts';
 import type { ReportedEnsemble } from '../../cluster/bootstrap/summary.ts';
 import type { ServerConfig } from '../../config/server-config.ts';
 import { discardSeed, seedOwnDirectory, writeSeed } from '../../datadir/seed.ts';
-import type { BootstrapGate } from '../archive/bootstrap-gate.ts';
 import type { Platform, TestSettings } from '../io.ts';
 import type { MemberRole } from '../roles/member.ts';
 import type { ServerRole } from '../roles/role.ts';

@@ -5,7 +5,7 @@ import type { ServerConfig } from '../../config/server-config.ts';
 import { unusable } from '../../datadir/unusable.ts';
 import { VERSION_DIRECTORY } from '../../datadir/zookeeper/directory.ts';
 import { USUAL_DIRECTORIES } from '../../datadir/zookeeper/misplaced.ts';
-import type { Condition } from '../../port/service/state.ts';
+import type { Condition } from '../../health/service-state.ts';
 import { readMarker } from '../../storage/directory/marker.ts';
 import { pathsOf } from '../../storage/files.ts';
 import { isFormatted } from '../../storage/superblock/superblock.ts';

@@ -11,6 +11,7 @@ import type { State } from '../../../core/state/state.ts';
 import { nextInPreorder } from '../../../core/state/tree/preorder.ts';
 import type { StagedState } from '../../datadir/seed.ts';
 import { SnapshotLoader } from '../../datadir/snapshot-loader.ts';
+import { writeFiles } from '../../datadir/zookeeper/history.test-helper.ts';
 import {
   contents,
   DIRECTORY,
@@ -20,7 +21,6 @@ import {
   sample,
 } from '../../datadir/zookeeper/reader.test-helper.ts';
 import type { TransactionReplayer } from '../../datadir/zookeeper/replay.ts';
-import { writeFiles } from '../../datadir/zookeeper/testing/history.ts';
 import { isTrailerMarker } from '../../datadir/zookeeper/trailer.ts';
 import { readSnapshotInfo } from '../../storage/snapshots/snapshot-file.ts';
 import { readSlices } from '../../storage/snapshots/snapshot-reader.ts';

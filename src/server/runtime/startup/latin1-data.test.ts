@@ -1,7 +1,7 @@
 import { mkdirSync, symlinkSync, writeFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
 import { newDirectory } from '../../../../test/kit/running-server.test-helper.ts';
-import { skipUnlessLinux } from '../../../common/base/testing/platform.test-helper.ts';
+import { skipUnlessLinux } from '../../../common/base/platform.test-helper.ts';
 import { SimDisk } from '../../../common/io/memory/disk.ts';
 import { NodeChecksums } from '../../../common/io/node/checksums.ts';
 import { NodeDisk } from '../../../common/io/node/disk.ts';

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { escapePath } from '../../../common/base/testing/platform.test-helper.ts';
+import { escapePath } from '../../../common/base/platform.test-helper.ts';
 import { utf8Encode } from '../../../common/base/utf8.ts';
 import { SimDisk } from '../../../common/io/memory/disk.ts';
 import { NodeSecrets } from '../../../common/io/node/crypto/secrets.ts';
@@ -8,8 +8,8 @@ import { requireData } from '../../datadir/offline.ts';
 import { rescueInPlace } from '../../datadir/rescue-in-place.ts';
 import { seedDirectory } from '../../datadir/seed.ts';
 import { setAside } from '../../datadir/set-aside.ts';
+import { TransactionLogBuilder, writeFiles } from '../../datadir/zookeeper/history.test-helper.ts';
 import { importZooKeeper } from '../../datadir/zookeeper/import.ts';
-import { TransactionLogBuilder, writeFiles } from '../../datadir/zookeeper/testing/history.ts';
 import { checkStorage } from '../../storage/checking/check.ts';
 import { takeInventory } from '../../storage/directory/inventory.ts';
 import { strayFiles } from '../../storage/directory/unloaded-data.ts';

@@ -1,5 +1,8 @@
+import { BootstrapGate } from '../../archive/bootstrap-gate.ts';
 import { SPENT } from '../../cluster/bootstrap/seeds.ts';
+import { usesGossip } from '../../cluster/gossip/meta.ts';
 import { PeerSecurity } from '../../cluster/security/peer-security.ts';
+import { RESTARTING, type StartOverRequest } from '../../cluster/start-over.ts';
 import type { ServerConfig } from '../../config/server-config.ts';
 import { finishRescueInPlace } from '../../datadir/rescue-in-place.ts';
 import { finishSeedStep } from '../../datadir/seed.ts';
@@ -7,18 +10,16 @@ import { finishSettingAside, setAside, UNUSED } from '../../datadir/set-aside.ts
 import { DataDirGuardedDisk } from '../../storage/deleted-files/guarded-disk.ts';
 import { claimDirectory } from '../../storage/directory/identity.ts';
 import { pathsOf } from '../../storage/files.ts';
-import { BootstrapGate } from '../archive/bootstrap-gate.ts';
-import { usesGossip } from '../gossip/meta.ts';
 import type { Io, RoleIo } from '../io.ts';
-import type { LineageCommands } from '../lineage/lineage-commands.ts';
-import { openStandalonePort } from '../lineage/standalone-port.ts';
 import { loopbackOnly } from '../loopback-guard.ts';
+import type { LineageCommands } from '../operator/lineage-commands.ts';
 import { type RoleHost, RoleRunner } from '../role-runner.ts';
 import { MemberRole } from '../roles/member.ts';
 import { ObserverRole } from '../roles/observer.ts';
 import { isOnLoopback } from '../roles/quorum-port.ts';
 import type { ServerRole } from '../roles/role.ts';
 import { StandaloneRole } from '../roles/standalone.ts';
+import { openStandalonePort } from '../roles/standalone-port.ts';
 import { type Offer, restoreStandalone, seedMember, seedStandalone } from '../seed/bootstrap.ts';
 import { TakeOverCancelWindow } from '../seed/cancel.ts';
 import { LateZooKeeperWriteDetector } from '../seed/late-writes.ts';
@@ -35,7 +36,6 @@ import {
   takesOver,
 } from './plan.ts';
 import { planHistory } from './plan-history.ts';
-import { RESTARTING, type StartOverRequest } from './start-over.ts';
 import { warnOfStrayData } from './stray-data.ts';
 
 const SHRINKING =

@@ -4,7 +4,7 @@ import type { ContainerMounts } from '../../../common/io/mounts.ts';
 import type { ServerConfig } from '../../config/server-config.ts';
 import { unusable } from '../../datadir/unusable.ts';
 import { VERSION_DIRECTORY } from '../../datadir/zookeeper/directory.ts';
-import type { Condition } from '../../port/service/state.ts';
+import type { Condition } from '../../health/service-state.ts';
 import { isZooKeeperFile } from '../../storage/directory/zookeeper-fence.ts';
 import type { StorageError } from '../../storage/errors.ts';
 import { pathsOf } from '../../storage/files.ts';

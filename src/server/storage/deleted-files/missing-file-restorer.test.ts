@@ -10,7 +10,7 @@ import {
 } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { beforeEach, expect, it, onTestFinished, vi } from 'vitest';
-import { skipOnWindows } from '../../../common/base/testing/platform.test-helper.ts';
+import { skipOnWindows } from '../../../common/base/platform.test-helper.ts';
 import { NodeClock } from '../../../common/io/node/clock.ts';
 import { NodeDisk } from '../../../common/io/node/disk.ts';
 import { writeJoined } from '../directory/joined.ts';

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import type { Anchor } from '../../../common/base/anchor.ts';
-import { sampleOf } from '../../../common/base/testing/runs.test-helper.ts';
+import { sampleOf } from '../../../common/base/runs.test-helper.ts';
 import { SimDisk } from '../../../common/io/memory/disk.ts';
 import { checkStorage } from '../checking/check.ts';
 import { GENESIS_HASH } from '../log/record.ts';

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { sampleOf } from '../../../common/base/testing/runs.test-helper.ts';
+import { sampleOf } from '../../../common/base/runs.test-helper.ts';
 import { SimDisk } from '../../../common/io/memory/disk.ts';
 import {
   crashEach,

@@ -1,5 +1,5 @@
 import { beforeAll, describe, expect, test } from 'vitest';
-import { fuzzCount } from '../../../common/base/testing/runs.test-helper.ts';
+import { fuzzCount } from '../../../common/base/runs.test-helper.ts';
 import { SimDisk } from '../../../common/io/memory/disk.ts';
 import { checkStorage } from '../checking/check.ts';
 import {

@@ -1,7 +1,7 @@
 /** The manual's promises about the history, over months of generated loads and backups. */
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
-import { fuzzCount } from '../../../common/base/testing/runs.test-helper.ts';
+import { fuzzCount } from '../../../common/base/runs.test-helper.ts';
 import { undoBytesForDay } from '../space/space-budget.ts';
 import { planUndoHistory, type UndoHistoryPoint } from './undo-plan.ts';
 

@@ -4,7 +4,7 @@ import { closeSync, openSync } from 'node:fs';
 import { open } from 'node:fs/promises';
 import { Worker } from 'node:worker_threads';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { skipOnWindows } from '../../../base/testing/platform.test-helper.ts';
+import { skipOnWindows } from '../../../base/platform.test-helper.ts';
 import { NodeDisk } from '../disk.ts';
 import { fs } from './file-calls.ts';
 import { useFileThreads } from './file-threads.ts';

@@ -4,7 +4,7 @@ import { closeSync, mkdtempSync, openSync, rmSync, writeFileSync } from 'node:fs
 import { statfs } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { afterAll, beforeEach, describe, expect, it, vi } from 'vitest';
-import { skipUnlessLinux } from '../../../base/testing/platform.test-helper.ts';
+import { skipUnlessLinux } from '../../../base/platform.test-helper.ts';
 import { probeWriters } from './file-writers.ts';
 
 vi.mock('node:fs/promises', { spy: true });

@@ -3,7 +3,7 @@ import fs from 'node:fs';
 import { tmpdir } from 'node:os';
 import { basename } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
-import { skipOnWindows } from '../../../base/testing/platform.test-helper.ts';
+import { skipOnWindows } from '../../../base/platform.test-helper.ts';
 import { replaceFile } from './replace-file.ts';
 
 const SECRET = { mode: 0o600 };

@@ -1,7 +1,7 @@
 import fs from 'node:fs';
 import { tmpdir } from 'node:os';
 import { expect, it, onTestFinished } from 'vitest';
-import { skipOnWindows } from '../../../base/testing/platform.test-helper.ts';
+import { skipOnWindows } from '../../../base/platform.test-helper.ts';
 import { rewriteFile } from './rewrite-file.ts';
 
 function scratch() {

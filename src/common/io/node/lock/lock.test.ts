@@ -4,7 +4,7 @@ import { createServer, Server } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, expect, test, vi } from 'vitest';
-import { skipOnWindows } from '../../../base/testing/platform.test-helper.ts';
+import { skipOnWindows } from '../../../base/platform.test-helper.ts';
 import { DiskError } from '../../disk.ts';
 import { NodeDisk } from '../disk.ts';
 import { lockDirectory } from './lock.ts';

@@ -1,6 +1,6 @@
 import { setFlagsFromString } from 'node:v8';
 import { beforeEach, expect, it, onTestFinished, vi } from 'vitest';
-import { skipUnlessLinux } from '../../../base/testing/platform.test-helper.ts';
+import { skipUnlessLinux } from '../../../base/platform.test-helper.ts';
 import { loadLibc } from '../libc.ts';
 
 vi.mock('node:v8', async (importOriginal) => ({

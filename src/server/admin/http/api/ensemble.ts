@@ -3,7 +3,7 @@ import { VERSION } from '../../../../common/base/build.ts';
 import { addressText } from '../../../../common/base/format.ts';
 import type { Summary } from '../../../../common/base/summary.ts';
 import { serverOfTag } from '../../../../common/protocol/server-id.ts';
-import { reasonText } from '../../../port/service/state.ts';
+import { reasonText } from '../../../health/service-state.ts';
 import { zxidHex } from '../../four-letter/format.ts';
 import { clientAddress } from '../../four-letter/members.ts';
 import { type GossipMemberStatus, gossipMembers } from '../../gossip-status.ts';

@@ -1,7 +1,7 @@
 import * as z from 'zod';
+import { assess } from '../../../health/ensemble/assess.ts';
+import type { EnsemblePoll } from '../../../health/ensemble/facts.ts';
 import { healthReportOf } from '../../four-letter/health.ts';
-import { assess } from '../../health/assess.ts';
-import type { EnsemblePoll } from '../../health/facts.ts';
 import type { ProcessStatus } from '../../process-status.ts';
 import type { ApiStatus } from '../api-types.ts';
 import { type Route, route } from './route.ts';

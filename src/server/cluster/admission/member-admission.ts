@@ -1,0 +1,327 @@
+import type { Anchor } from '../../../common/base/anchor.ts';
+import type { Peer } from '../../../common/io/network.ts';
+import { startTask } from '../../../common/io/scheduler.ts';
+import { sameBallot } from '../../../core/paxos/ballot.ts';
+import { type Configuration, isVoterIn } from '../../../core/paxos/configuration.ts';
+import { type Entry, EntryKind } from '../../../core/paxos/entry.ts';
+import type { Membership } from '../../../core/state/membership.ts';
+import type { ServerConfig } from '../../config/server-config.ts';
+import { CONFLICTING, setAside } from '../../datadir/set-aside.ts';
+import type { Replica } from '../../replica/replica.ts';
+import type { PeeringOptions, StartWaitState } from '../../runtime/roles/peering.ts';
+import type { ReplicatedRole } from '../../runtime/roles/replicated.ts';
+import type { PeerHistory } from '../catch-up/incoming-transfer.ts';
+import type { Candidacy } from '../leadership/candidacy.ts';
+import type { LineageDriver } from '../lineage/driver.ts';
+import type { Connections } from '../transport/gate.ts';
+import type { Hello } from '../transport/hello.ts';
+import { peerAddresses, serversInFiles } from '../voters.ts';
+import { PeerAddressBook } from './address-book.ts';
+import { sameAddress } from './addresses.ts';
+import { PeerAdmission } from './admission.ts';
+import { DUPLICATE_ID } from './duplicate-ids.ts';
+import { type ElectionPlan, isBarred, planElection, votersToAsk } from './election-plan.ts';
+import { anchorUpTo, contradicts, type HistoryOptions } from './history.ts';
+import type { PeerNotesStore } from './peer-notes-store.ts';
+import type { StartupWatermarks } from './startup-watermarks.ts';
+import type { AdmissionStatus } from './status.ts';
+
+const PROBE_INTERVAL_MS = 100;
+const PROBE_INTERVAL_AFTER_QUORUM_MS = 1_000;
+const REJOINING =
+  'conflicting log: setting the data aside and rejoining the ensemble; writes that only this server has are lost to clients, and "quoll log" lists them';
+
+export interface MemberAdmissionOptions extends PeeringOptions {
+  readonly role: ReplicatedRole & {
+    readonly peerNotes: PeerNotesStore;
+    readonly startState: StartupWatermarks;
+    readonly lineage: LineageDriver;
+    readonly firstMembership: Membership | null;
+  };
+  readonly connections: () => Connections;
+  readonly refuse: (hello: Hello) => string | null;
+  readonly candidacy: () => Candidacy;
+  /** The peers that count are a quorum with this server. */
+  readonly canElect: (replica: Replica) => boolean;
+  /** The addresses in the log may be dialled from now on. */
+  readonly onTrust: () => void;
+}
+
+/** Runs `server/cluster/admission` for one replica instance of a member. */
+export class MemberAdmission {
+  readonly addressBook: PeerAddressBook;
+  readonly gate: PeerAdmission;
+  private readonly options: MemberAdmissionOptions;
+  private running: {
+    readonly replica: Replica;
+    readonly startedMs: number;
+    readonly history: HistoryOptions;
+  } | null = null;
+  private election: ElectionPlan | null = null;
+  private isBarred = true;
+  /** The configuration in which the last review found nothing to ask or to wait for. */
+  private settledIn: Configuration | null = null;
+  /** Until each voter has had the chance to report a rollback, and those claims are checked. */
+  private ignoresLeaders = true;
+  private hasNotedUse = false;
+  private stops: (() => void)[] = [];
+  private wasLeading = false;
+  private isReading = false;
+
+  constructor(options: MemberAdmissionOptions) {
+    this.options = options;
+    const { role, io, membership, onTrust } = options;
+    const { peerNotes, serverId, peerPoll, startState } = role;
+    const { clock, logger, checksums } = io;
+    const files = serversInFiles(role.config);
+    // Until slot 1 is applied the files name the peers. If they name none, that slot has to.
+    const namesPeers = files.some(({ id }) => id !== serverId);
+    const known = () => membership() ?? (namesPeers ? null : role.firstMembership);
+    const self = { serverId, files, peerNotes, checksums };
+    const addressBook = new PeerAddressBook({ ...self, membership: known, onTrust });
+    const conflictsAt = this.conflictsAt.bind(this);
+    this.addressBook = addressBook;
+    this.gate = new PeerAdmission({
+      ...options,
+      clock,
+      logger,
+      peerPoll,
+      addressBook,
+      peerNotes,
+      startState,
+      conflictsAt,
+    });
+  }
+
+  get status(): AdmissionStatus {
+    const { gate, running, election } = this;
+    const paxos = running?.replica.paxos;
+    const votes = (id: number): boolean =>
+      paxos !== undefined && isVoterIn(paxos.status.configuration, id);
+    const found = gate.status;
+    return {
+      ...found,
+      unlistedBy: votes(this.options.role.serverId) ? found.unlistedBy.filter(votes) : [],
+      isRolledBack: paxos?.status.isRolledBack === true,
+      isRemoved: this.isRemoved,
+      awaited: election?.awaited ?? [],
+      serverAhead: election?.serverAhead ?? null,
+      trustsLog: this.options.role.peerNotes.trustsLog,
+    };
+  }
+
+  /** A new server follows without being a member too, but has never been a voter. */
+  private get isRemoved(): boolean {
+    const { role, membership } = this.options;
+    const isOutside = membership()?.members.every(({ id }) => id !== role.serverId) === true;
+    const hasLeader = this.running?.replica.hasLeader === true;
+    return isOutside && hasLeader && role.peerNotes.knownVoters.includes(role.serverId);
+  }
+
+  get startWaitState(): StartWaitState | null {
+    const replica = this.running?.replica;
+    if (replica === undefined || replica.paxos.status.leaderId !== null) return null;
+    const { role, canElect } = this.options;
+    const awaitsAnswers = this.election?.awaited != null && !role.startWait.isOver;
+    if (!this.ignoresLeaders && !awaitsAnswers && !role.lineage.isLooking) return null;
+    if (this.gate.reportedLeader !== null) return 'hears-leader';
+    return canElect(replica) ? 'reaches-quorum' : null;
+  }
+
+  start(replica: Replica, config: ServerConfig): void {
+    const { role, io, storage } = this.options;
+    const { peerNotes } = role;
+    const { clock } = io;
+    const { paxos } = replica;
+    const history = { paxos, peerNotes, readLog: storage.readLog.bind(storage) };
+    this.running = { replica, history, startedMs: clock.monotonicMs() };
+    role.startWait.begin();
+    this.gate.start(replica, config.forceSync);
+    paxos.setIgnoresLeaders(this.ignoresLeaders);
+    this.stops = [
+      startTask(clock, 'admission', () => this.poll(replica, config)),
+      startTask(clock, 'peerNotes', () => peerNotes.saveIfDue()),
+    ];
+  }
+
+  stop(): void {
+    for (const stop of this.stops) stop();
+    if (this.running !== null) this.options.role.startWait.end();
+    this.running = null;
+    this.gate.stop();
+  }
+
+  /** Call it before each consensus tick. */
+  tick(): void {
+    if (this.running === null) return;
+    const { replica, startedMs } = this.running;
+    const isSettled =
+      replica.hasLeader &&
+      replica.paxos.status.configuration === this.settledIn &&
+      !this.options.role.lineage.barsElections;
+    if (!isSettled) this.reviewElection(replica, startedMs);
+    if (replica.isLeading && !this.wasLeading) this.addressBook.review(true);
+    this.wasLeading = replica.isLeading;
+    // After a fetch, the log of an idle leader has no further entry that would reach `decided`.
+    if (this.hasNotedUse || !replica.hasLeader || replica.isLeading) return;
+    const { ballot, watermark } = replica.paxos.status;
+    if (watermark !== null && sameBallot(watermark.accepted, ballot))
+      this.options.role.startState.noteAccepted(ballot);
+  }
+
+  /** Call before the new members are dialled. */
+  membersChanged(): void {
+    const { role, membership } = this.options;
+    this.settledIn = null;
+    this.addressBook.review(this.running?.replica.isLeading === true);
+    const voters = membership()?.members.filter((one) => one.role === 'participant') ?? [];
+    const listed = role.servers.filter(({ id }) => voters.some((voter) => voter.id === id));
+    role.peerNotes.noteVoters(listed.map(({ id }) => id));
+  }
+
+  decided(entries: readonly Entry[]): void {
+    const { peerNotes } = this.options.role;
+    for (const entry of entries) {
+      if (entry.kind === EntryKind.opening) peerNotes.noteOpening(entry);
+      peerNotes.noteBallot(entry);
+    }
+    // The leader is at a listed address, and its log continues this one.
+    const replica = this.running?.replica;
+    if (this.hasNotedUse || !replica?.hasLeader) return;
+    const { ballot, accepted } = replica.paxos.status;
+    this.hasNotedUse = sameBallot(ballot, accepted) && entries.at(-1)?.round === ballot.round;
+    if (!this.hasNotedUse) return;
+    this.addressBook.noteUse();
+    this.options.role.startState.end();
+  }
+
+  anchorUpTo(slot: number): Anchor | null {
+    return this.running === null ? null : anchorUpTo(this.running.history, slot);
+  }
+
+  get notes(): PeerNotesStore {
+    return this.options.role.peerNotes;
+  }
+
+  isForeignTo(addresses: readonly string[] | null): boolean {
+    const { serverId, peerNotes } = this.options.role;
+    // Empty voters, dynamic observers and comparisons name no addresses. A leader serves them even
+    // after a move, when its volume was last used elsewhere.
+    if (addresses === null && this.running?.replica.paxos.status.leaderId === serverId)
+      return false;
+    return this.addressBook.isForeign(
+      serverId,
+      peerNotes.used,
+      addresses ?? this.addressBook.present,
+    );
+  }
+
+  /** True if the server at `address` has decided other entries. Null if that cannot be told. */
+  async conflictsAt(serverId: number, address: Peer): Promise<boolean | null> {
+    if (this.running === null) return null;
+    const { role, storage } = this.options;
+    const { history } = this.running;
+    const { storedSlot } = history.paxos.status;
+    const theirs = await role.peerPoll.historyAt(
+      { serverId, address },
+      storage.identity.clusterId,
+      storedSlot,
+    );
+    // Storage may close meanwhile.
+    return theirs && contradicts(history, theirs).catch(() => null);
+  }
+
+  /** True if what the server at `address` has decided contradicts the history here. */
+  async conflicts(id: number, address: Peer, theirs: PeerHistory): Promise<boolean> {
+    if (this.running === null || !(await contradicts(this.running.history, theirs))) return false;
+    // Any other address may be a copy's, which says nothing about the server itself.
+    const reached = this.options.connections().welcomeOf(id)?.address;
+    const isReached = reached !== undefined && sameAddress(reached, address);
+    if (isReached || this.addressBook.lists(id, address)) this.gate.noteConflict(id);
+    return true;
+  }
+
+  private reviewElection(replica: Replica, startedMs: number): void {
+    const { role, io, storage, connections } = this.options;
+    const { serverId, peerPoll, peerNotes } = role;
+    const facts = {
+      serverId,
+      configuration: replica.paxos.status.configuration,
+      listed: role.initialConfiguration.quorums,
+      knownVoters: peerNotes.knownVoters,
+      clusterId: storage.identity.clusterId,
+      waitedMs: io.clock.monotonicMs() - startedMs,
+      isWaitOver: role.startWait.isOver,
+      timeouts: role.peerIo.timeouts.configured,
+      hasLeader: replica.hasLeader,
+      hasTried: (id: number) => connections().hasTried(id),
+      isRefusedBy: (id: number) => connections().refusalOf(id) === DUPLICATE_ID,
+      counts: (id: number) => this.gate.counts(id),
+      isForeign: this.addressBook.isForeign.bind(this.addressBook),
+    };
+    const asked = votersToAsk(facts);
+    const peers = peerAddresses(
+      role.servers.filter(({ id }) => asked.includes(id)),
+      null,
+    );
+    const hasQuorum = this.election?.awaited === null;
+    const intervalMs = hasQuorum ? PROBE_INTERVAL_AFTER_QUORUM_MS : PROBE_INTERVAL_MS;
+    peerPoll.poll('probe', peers, intervalMs, () => this.tick());
+    this.election = planElection(facts, peerPoll.read('probe', peers), this.election);
+    if (this.ignoresLeaders && this.election.unheard.length === 0 && !this.gate.isCheckingClaim) {
+      this.ignoresLeaders = false;
+      replica.paxos.setIgnoresLeaders(false);
+      replica.turn.wake();
+    }
+    const wasBarred = this.isBarred;
+    this.isBarred =
+      isBarred(this.election) ||
+      role.lineage.barsElections ||
+      (this.gate.isCheckingClaim && !replica.hasLeader);
+    const isWaiting = this.isBarred || this.ignoresLeaders || asked.length > 0;
+    this.settledIn = isWaiting ? null : facts.configuration;
+    if (this.isBarred === wasBarred) return;
+    replica.paxos.setBarredFromElections(this.isBarred);
+    replica.turn.wake();
+  }
+
+  /** By now the file may have the new address of a missing voter, or the line of a newcomer. */
+  private async rereadFiles({ paxos }: Replica): Promise<void> {
+    const { io, role, guard } = this.options;
+    const { file } = role.config;
+    if (file === undefined || io.readServerLines === undefined || this.isReading) return;
+    const { voters } = paxos.status.configuration.quorums;
+    const areAllHere = voters.every(({ id }) => id === role.serverId || this.gate.counts(id));
+    if (areAllHere && guard.refused.servers('unlisted').length === 0) return;
+    this.isReading = true;
+    // An unreadable or half-written file is no reason to forget the addresses.
+    this.addressBook.edited = await io.readServerLines(file).catch(() => this.addressBook.edited);
+    this.isReading = false;
+  }
+
+  /**
+   * The history that a quorum follows wins. Two ensembles that both serve are left alone, and so
+   * are two histories of which neither has a quorum.
+   */
+  private poll(replica: Replica, config: ServerConfig): void {
+    const { io, startOver, mayRestart, canElect } = this.options;
+    this.gate.poll();
+    if (this.hasNotedUse) this.addressBook.noteUse();
+    void this.rereadFiles(replica);
+    const leader = this.gate.conflictingLeader;
+    if (leader === null || replica.hasLeader || canElect(replica) || !mayRestart()) return;
+    if (this.startWaitState !== null) return;
+    const { decidedSlot } = replica.paxos.status;
+    const cause = {
+      reason: CONFLICTING,
+      detail: `decided up to slot ${decidedSlot}; server ${leader} leads with a conflicting log`,
+    };
+    const change = async (): Promise<void> => {
+      const { dataDir } = await setAside(io, config, cause);
+      io.logger.error({ leader, decidedSlot, directory: dataDir }, REJOINING);
+    };
+    startOver({ reason: cause.reason, change }).catch((error: unknown) => {
+      io.logger.error({ error }, 'conflicting log: cannot set the data aside');
+    });
+  }
+}

@@ -1,0 +1,119 @@
+import { NO_SERVER } from '../../../common/protocol/server-id.ts';
+import { sameBallot } from '../../../core/paxos/ballot.ts';
+import type { Replica } from '../../replica/replica.ts';
+import type { KnownPeers, MemberPeeringOptions } from '../../runtime/roles/known-peers.ts';
+import type { PeerAddress } from '../transport/peers.ts';
+import { peerAddresses } from '../voters.ts';
+import { Fetcher } from './fetcher.ts';
+import { CatchUpReceiver } from './receiver.ts';
+
+const ANY_PEER = NO_SERVER;
+/** Voters that have not decided a write within this time are taken to need one more. */
+const UNDECIDED_MS_MAX = 3_000;
+
+/** Runs `server/cluster/catch-up` for a member: when it fetches, and from which peers. */
+export class MemberCatchUp {
+  readonly target: CatchUpReceiver;
+  readonly fetcher: Fetcher;
+  private readonly options: MemberPeeringOptions;
+  private readonly known: KnownPeers;
+  private checksWithoutSync = 0;
+  /** Where a peer's log ended at that time. */
+  private seen = { slot: 0, atMs: 0 };
+
+  constructor(options: MemberPeeringOptions, known: KnownPeers) {
+    this.options = options;
+    this.known = known;
+    const { admission } = known;
+    const { role, io, storage } = options;
+    const { peerIo, identity, process, line } = role;
+    const { serverId } = role.config;
+    const { clusterId } = storage.identity;
+    this.target = new CatchUpReceiver(options, known, role.peerNotes);
+    this.fetcher = new Fetcher({
+      io: peerIo,
+      clock: io.clock,
+      hello: { clusterId, serverId, identity, line, process },
+      replica: {
+        prefersSnapshot: options.prefersSnapshot,
+        keepsUndoHistory: () => this.target.keepsUndoHistory,
+        ownSnapshots: options.snapshotter.precedence,
+      },
+      quorum: {
+        isUrgent: () => this.isNeededForQuorum(),
+        isNeededForWrites: () => this.isNeededForQuorum() || this.isWriteOverdue(),
+        isConnectedTo: (id) => known.isConnected(id),
+      },
+      pin: role.logPin,
+      peers: () => this.allowedSources(),
+      addresses: () => admission.addressBook.known,
+      conflicts: (from, address, theirs) => admission.conflicts(from, address, theirs),
+      onRefused: null,
+      target: this.target,
+    });
+  }
+
+  /**
+   * Fetches from the peers in turn while no election brings this server up to date. It may lack the
+   * log that names the current members, or have a conflicting history, which a fetch reveals.
+   */
+  fetchIfStuck(replica: Replica): void {
+    const { paxos, hasLeader } = replica;
+    const isFollowing = hasLeader && sameBallot(paxos.status.accepted, paxos.status.ballot);
+    this.checksWithoutSync = isFollowing ? 0 : this.checksWithoutSync + 1;
+    const isStranded = !hasLeader && this.lacksQuorum(replica);
+    if (isStranded || this.checksWithoutSync > 1)
+      this.fetcher.start(paxos.status.leaderId ?? ANY_PEER);
+  }
+
+  /** None while fetched entries would hide a rollback. */
+  private allowedSources(): PeerAddress[] {
+    if (this.known.admission.gate.isCheckingClaim) return [];
+    const sources = this.fetchSources();
+    const ids = sources.map(({ serverId }) => serverId);
+    return this.options.role.startState.saveFor(ids) ? sources : [];
+  }
+
+  /**
+   * An unlisted address may be a copy's, with another history. It is used only if the listed voters
+   * cannot elect a leader, as when all of them moved or were replaced while this server was away.
+   */
+  private fetchSources(): PeerAddress[] {
+    const { replica, admission } = this.known;
+    const ahead = admission.status.serverAhead;
+    const files = peerAddresses(this.options.role.servers, null);
+    const named = files.filter(({ serverId }) => serverId === ahead);
+    const isStranded = replica === null || this.lacksQuorum(replica);
+    const learners = [...this.known.learners.values()];
+    if (isStranded) return [...named, ...this.known.others(), ...learners];
+    const counted = learners.filter(({ serverId }) => admission.gate.counts(serverId));
+    return [...named, ...this.known.configuredOthers(), ...counted];
+  }
+
+  private isNeededForQuorum(): boolean {
+    const { known } = this;
+    const { replica } = known;
+    return replica !== null && known.canElect(replica) && !known.canElect(replica, false);
+  }
+
+  /**
+   * A peer has a write that stays undecided. Connected voters may be unable to vote, because
+   * their disks hang or they lag too. An idle ensemble has no such write.
+   */
+  private isWriteOverdue(): boolean {
+    const { known } = this;
+    const nowMs = this.options.io.clock.monotonicMs();
+    const decidedSlot = known.replica?.paxos.status.leaderDecidedSlot ?? 0;
+    const slots = known
+      .members()
+      .filter(({ serverId }) => known.isConnected(serverId))
+      .map(({ serverId }) => known.admission.gate.reportOf(serverId)?.lastSlot ?? 0);
+    const slot = Math.max(0, ...slots);
+    if (Math.min(slot, this.seen.slot) <= decidedSlot) this.seen = { slot, atMs: nowMs };
+    return nowMs - this.seen.atMs > UNDECIDED_MS_MAX;
+  }
+
+  private lacksQuorum(replica: Replica): boolean {
+    return !this.known.hasCurrentMembership || !this.known.canElect(replica);
+  }
+}

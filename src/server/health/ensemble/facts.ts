@@ -1,0 +1,83 @@
+import type { Peer } from '../../../common/io/network.ts';
+import type { QuorumSpec } from '../../../core/paxos/quorum.ts';
+import type { FollowerStatus } from '../../admin/status.ts';
+import { codesWhere } from '../reasons.ts';
+import type { HealthReport } from '../report.ts';
+import type { Reason, ServiceState } from '../service-state.ts';
+
+/** What one server reports about itself. A field is undefined if no enabled word reports it. */
+export interface ProbeResult {
+  readonly peer?: Peer;
+  /** Why there is no answer. */
+  readonly error?: string;
+  /** Set if something answers at the address, so that starting the server is no remedy. */
+  readonly obstacle?:
+    | 'connection-limit'
+    | 'certificate-expired'
+    | 'tls-mismatch'
+    | 'refused'
+    | 'other-ensemble'
+    | 'other-member';
+  readonly id?: number | undefined;
+  /** As in `srvr`; undefined while the server neither serves nor counts for a quorum. */
+  readonly mode?: string | undefined;
+  readonly version?: string | undefined;
+  readonly membership?: string | undefined;
+  readonly usedBytes?: number | undefined;
+  readonly uptimeMs?: number | undefined;
+  /** Undefined if there is no answer. */
+  readonly service?: ServiceState;
+  readonly health?: HealthReport | undefined;
+  /** Its whitelist lacks `hlth`. */
+  readonly hidesReport?: boolean;
+  /** Null unless it leads. */
+  readonly followers?: readonly FollowerStatus[] | null | undefined;
+  /** See `AdmissionStatus`. */
+  readonly votesWith?: readonly number[] | undefined;
+}
+
+/** Operators' commands of other versions read it from a server, so only add fields. */
+export interface PolledMember extends ProbeResult {
+  /** Transactions behind the leader. */
+  readonly lag?: number;
+  /** Known only through gossip, which reports it alive. */
+  readonly isDynamic?: boolean;
+  /** What the server of another ensemble reports. It may know how the two are related. */
+  readonly foreignReasons?: readonly Reason[];
+}
+
+/**
+ * The facts for `assess`. Commands collect them on the client ports, servers on the quorum ports.
+ */
+export interface EnsemblePoll {
+  readonly members: readonly PolledMember[];
+  /** Null for a standalone server, or if no server reported the membership. */
+  readonly quorum: QuorumSpec | null;
+}
+
+/** It follows or is a leader, whatever the state of its disk. */
+export function isActive({ mode }: PolledMember): boolean {
+  return mode !== undefined && mode !== 'read-only';
+}
+
+/** A running Quoll server whose own report is missing. Its `srvr` has a version only if it serves. */
+export function lacksReport({ version, health, hidesReport }: ProbeResult): boolean {
+  return health === undefined && (hidesReport === true || version?.includes('quoll') === true);
+}
+
+export function shortVersion({ version }: PolledMember): string | null {
+  if (version === undefined) return null;
+  const quoll = /-quoll-([^,]+)/.exec(version);
+  return quoll ? `Quoll ${quoll[1]}` : `ZooKeeper ${version.replace(/[-,].*/, '')}`;
+}
+
+export function hasAny({ service }: PolledMember, codes: readonly string[]): boolean {
+  return service?.reasons.some(({ code }) => codes.includes(code)) === true;
+}
+
+/** The reasons with which a server names running peers that do not share its credentials. */
+export const REJECTED: readonly string[] = codesWhere((row) => row.rejected);
+
+/** The reasons for which a server's own disk takes no writes, and those in which it is full. */
+export const BLOCKED_DISK: readonly string[] = codesWhere((row) => row.ownDisk);
+export const FULL_DISK: readonly string[] = codesWhere((row) => row.ownDisk === 'full');
