@@ -11,8 +11,8 @@ import { bundledSources } from './tools/bundle-tests.mjs';
 /** These tests use no real clock, socket or process, so a busy machine cannot fail them. */
 const PURE = [
   'src/{client/core,common/base,common/io/memory,common/protocol,console,core,sim}/**/*.test.ts',
-  'src/server/{admin,changes,config,port,problems,replica,storage}/**/*.test.ts',
-  'src/server/cluster/{admission,gossip,lineage,observers,reconciler}/*.test.ts',
+  'src/server/{admin,changes,config,health,port,problems,replica,storage}/**/*.test.ts',
+  'src/server/cluster/{admission,gossip,lineage,observers,reconfig}/*.test.ts',
   'src/**/{plan,plan-*,*-plan}.test.ts',
 ];
 

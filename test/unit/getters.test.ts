@@ -6,7 +6,7 @@ import { withSlashes } from '../../src/common/base/platform.test-helper.ts';
 // Follows calls within one file only, because following others needs the type checker.
 
 const SRC = new URL('../../src/', import.meta.url);
-const SKIPPED = /\.(test|test-helper|checks)\.ts$|.\/testing\/|^sim\//;
+const SKIPPED = /\.(test|test-helper|checks)\.ts$|^sim\//;
 const GETTER = /\bget \w+\(/;
 const MUTATORS = /^(add|delete|clear|set|push|pop|shift|unshift|splice|fill|sort|reverse|next)$/;
 

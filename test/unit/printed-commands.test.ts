@@ -71,7 +71,7 @@ it.each([
 it('every printed command gets its values from commandText', () => {
   const paths = readdirSync(SRC, { recursive: true, encoding: 'utf8' })
     .map(withSlashes)
-    .filter((path) => /\.tsx?$/.test(path) && !/\.test|^sim\/|\/testing\//.test(path));
+    .filter((path) => /\.tsx?$/.test(path) && !/\.test|^sim\//.test(path));
   expect(paths.length).toBeGreaterThan(500);
   const found = paths.flatMap((path) =>
     unquotedCommands(readFileSync(SRC + path, 'utf8'), path.endsWith('x') ? 'tsx' : 'ts').map(

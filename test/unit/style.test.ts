@@ -33,7 +33,6 @@ const PURE = [
   ...CORES,
   'client/core',
   'server/health',
-  'server/health',
   'server/cluster/admission/election-plan.ts',
   'server/cluster/bootstrap/plan.ts',
   'server/cluster/lineage/service-plan.ts',
@@ -89,7 +88,7 @@ function walk(directory: string): string[] {
 const sources: Source[] = walk(SRC).map((path) => {
   const name = withSlashes(relative(SRC, path));
   const text = readFileSync(path, 'utf8');
-  const isTest = /\.(test|test-helper)\.ts$|\/testing\//.test(name);
+  const isTest = /\.(test|test-helper)\.ts$/.test(name);
   return { name, folder: LAYERS[layerOf(name)] ?? '', text, lines: text.split('\n'), isTest };
 });
 
@@ -171,6 +170,15 @@ describe('style', () => {
           .map((target) => `${source.name} imports ${target}`),
       );
     expect(wrong).toEqual([]);
+  });
+
+  it('names each test helper *.test-helper.ts, and gives helpers no folder of their own', () => {
+    const wrong = sources.filter(
+      (source) =>
+        /\/(testing|tests?|(test-)?helpers)\//.test(source.name) ||
+        (!source.isTest && imports(source).includes('vitest')),
+    );
+    expect(wrong.map(({ name }) => name)).toEqual([]);
   });
 
   it.each(LAYERS)('has no import cycle in %s', (folder) => {

@@ -1,5 +1,5 @@
 import { type Command, Option } from 'commander';
-import { KEEP_CHOICES } from '../../server/runtime/operator/messages.ts';
+import { KEEP_CHOICES } from '../../server/cluster/lineage/sides.ts';
 import type { CommandContext } from '../command.ts';
 import { AUTHORIZATION, addTargetOptions, clientOf } from '../connection/operator-options.ts';
 import type { TargetArguments } from '../connection/target.ts';

@@ -1,13 +1,13 @@
 import { join } from 'node:path';
 import { commandText } from '../../common/base/command-text.ts';
 import { printable } from '../../common/base/printable.ts';
+import type { ArchiveReport } from '../../server/archive/archive-check.ts';
 import {
   type ArchiveComparison,
   type ArchiveLead,
   leadText,
 } from '../../server/archive/compare.ts';
 import { zxidText } from '../../server/datadir/zookeeper/format.ts';
-import type { ArchiveReport } from '../../server/runtime/operator/messages.ts';
 import type { NamedArchive } from '../backup/archive-source.ts';
 import { pointText } from '../data-files/log-position.ts';
 

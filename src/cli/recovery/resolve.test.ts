@@ -1,6 +1,6 @@
 import { Readable } from 'node:stream';
 import { expect, it } from 'vitest';
-import type { Keep } from '../../server/runtime/operator/messages.ts';
+import type { Keep } from '../../server/cluster/lineage/sides.ts';
 import type { OperatorClient } from '../connection/operator.ts';
 import { Kept } from '../terminal.test-helper.ts';
 import { resolveConflict } from './resolve.ts';

@@ -1,4 +1,5 @@
-import type { Keep, OperatorStatus } from '../../server/runtime/operator/messages.ts';
+import type { Keep } from '../../server/cluster/lineage/sides.ts';
+import type { OperatorStatus } from '../../server/runtime/operator/messages.ts';
 import { confirm, NoAnswerError, type OperatorClient } from '../connection/operator.ts';
 import { CommandError } from '../exit-code.ts';
 import type { Stdio } from '../stdio.ts';

@@ -6,9 +6,9 @@ import type { AdmissionStatus } from '../cluster/admission/status.ts';
 import { lineDifferences } from '../cluster/bootstrap/texts.ts';
 import type { EnsembleConfig } from '../config/server-config.ts';
 import type { Diagnosis } from '../health/diagnosis.ts';
+import type { FollowerStatus, ServerMode } from '../health/report.ts';
 import type { Replica } from '../replica/replica.ts';
 import type { ReplicaStats } from '../replica/stats.ts';
-import type { FollowerStatus, ServerMode } from './status.ts';
 
 export interface EnsembleSource {
   readonly replica: Replica;

@@ -13,6 +13,7 @@ import { ConditionSampler } from '../health/condition-sampler.ts';
 import { type Diagnosis, mostUrgent } from '../health/diagnosis.ts';
 import type { EnsemblePoll } from '../health/ensemble/facts.ts';
 import type { StopVerdict } from '../health/ensemble/safe-to-stop.ts';
+import type { ServerMode } from '../health/report.ts';
 import { ServiceStateLogger } from '../health/service-log.ts';
 import {
   answersCommands,
@@ -39,13 +40,7 @@ import { LatencyHistograms } from './metrics/latency-histograms.ts';
 import type { OperatorActions } from './operator-actions.ts';
 import { PauseLogger } from './pause-logger.ts';
 import type { SequenceOverflowMonitor } from './sequence-overflow-monitor.ts';
-import {
-  type Controls,
-  type LineageStatus,
-  type LoopDelay,
-  type ServerMode,
-  versionText,
-} from './status.ts';
+import { type Controls, type LineageStatus, type LoopDelay, versionText } from './status.ts';
 import { type StorageSource, type StorageStatus, storageStatus } from './storage-status.ts';
 
 /** An idle server adds up the sizes of its files only this often. */

@@ -1,18 +1,6 @@
-import type { ServicePlan } from '../cluster/lineage/service-plan.ts';
+import type { EnsembleConflict } from '../cluster/lineage/service-plan.ts';
+import type { ServerMode } from '../health/report.ts';
 import { answersCommands, type ServiceState } from '../health/service-state.ts';
-
-export type ServerMode = 'standalone' | 'leader' | 'follower' | 'observer' | 'read-only';
-
-/** A follower's progress. */
-export interface FollowerStatus {
-  readonly id: number;
-  readonly role: 'voter' | 'observer' | 'learner';
-  /** Its log is the leader's, as far as was sent. */
-  readonly isSynced: boolean;
-  readonly isConnected: boolean;
-  /** Slots that the leader has and that are not known to be durable there. */
-  readonly lagSlots: number;
-}
 
 /** How late the event loop runs what is due, in microseconds. */
 export interface LoopDelay {
@@ -49,9 +37,6 @@ export function versionText(packageVersion: string, builtAt: string): string {
   const minute = builtAt.slice(11, 16);
   return `${COMPATIBLE_WITH}-quoll-${packageVersion}, built on ${day} ${minute} UTC`;
 }
-
-/** This ensemble and a relative are both running. `side` is this server's. */
-export type EnsembleConflict = NonNullable<ServicePlan['conflict']>;
 
 export interface LineageStatus {
   readonly conflict: EnsembleConflict | null;

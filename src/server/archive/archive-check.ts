@@ -2,9 +2,8 @@ import { hexOf } from '../../common/base/bytes.ts';
 import { type Clock, inTime } from '../../common/io/clock.ts';
 import type { LineageInstance } from '../cluster/lineage/history-reporter.ts';
 import type { SurvivingLog } from '../cluster/lineage/position.ts';
+import type { ArchiveConfig } from '../config/archive-location.ts';
 import type { ServerConfig } from '../config/server-config.ts';
-import type { Platform, StartupResults, TestSettings } from '../runtime/io.ts';
-import type { ArchiveReport } from '../runtime/operator/messages.ts';
 import { Archive } from './archive.ts';
 import {
   type ArchiveComparison,
@@ -13,12 +12,8 @@ import {
   failedComparison,
 } from './compare.ts';
 import type { ArchiveObjects } from './objects.ts';
-import { openArchive } from './open.ts';
+import { type OpenArchiveIo, openArchive } from './open.ts';
 import { RetryingStore } from './retrying-store.ts';
-
-type ArchiveCheckIo = Platform &
-  Pick<StartupResults, 'archiveKeys'> &
-  Pick<TestSettings, 'archiveTuning'>;
 
 /** The command asks again, and shows the progress. */
 const REPLY_MS = 1_000;
@@ -41,7 +36,7 @@ export class ArchiveCheck {
    * repeats the result that the operator has just seen.
    */
   async report(
-    io: ArchiveCheckIo,
+    io: OpenArchiveIo,
     instance: LineageInstance,
     { isConfirmed, acceptsLoss }: { readonly isConfirmed: boolean; readonly acceptsLoss: boolean },
   ): Promise<ArchiveReport | null> {
@@ -125,4 +120,14 @@ function survivingLog({ storage, replica: { paxos } }: LineageInstance): Survivi
     paxos.status.decidedSlot < tail.slot ? paxos.status.hashAt(paxos.status.decidedSlot) : null;
   const decided = hash === null ? tail : { slot: paxos.status.decidedSlot, hash };
   return { clusterId: storage.identity.clusterId, storage, decided };
+}
+
+/** Has what a command needs to restore the archive on this server. */
+export interface ArchiveReport extends Pick<ArchiveConfig, 'location' | 'keyFile'> {
+  /** Null while the archive is being read. */
+  readonly comparison: ArchiveComparison | null;
+  /** The progress of that reading. */
+  readonly listedNames: number;
+  readonly dataDir: string;
+  readonly dataLogDir: string;
 }

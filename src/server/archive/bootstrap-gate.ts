@@ -22,12 +22,12 @@ import type {
 import type { ArchiveConfig } from '../config/archive-location.ts';
 import type { ServerConfig } from '../config/server-config.ts';
 import { epochAbove } from '../datadir/epochs.ts';
+import type { OfflineIo } from '../datadir/offline.ts';
 import { type Restored, restore } from '../datadir/restore.ts';
 import { unusable } from '../datadir/unusable.ts';
 import { epochOf, zxidText } from '../datadir/zookeeper/format.ts';
 import { REASONS } from '../health/reasons.ts';
 import type { Condition } from '../health/service-state.ts';
-import type { Platform, StartupResults, TestSettings } from '../runtime/io.ts';
 import { StorageError } from '../storage/errors.ts';
 import { Archive } from './archive.ts';
 import { planBootstrap } from './bootstrap-plan.ts';
@@ -36,15 +36,13 @@ import { findHidden, hiddenText, overwrittenText } from './hidden.ts';
 import type { ArchivedHistory } from './history.ts';
 import { WRITER_ID_BYTES } from './names.ts';
 import type { ArchiveObjects } from './objects.ts';
-import { openArchive } from './open.ts';
+import { type OpenArchiveIo, openArchive } from './open.ts';
 import { RetryingStore } from './retrying-store.ts';
 import { ARCHIVE_TUNING, restAfterListingMs } from './tuning.ts';
 import { isUnused } from './unused.ts';
 import { UploadIdleTimer } from './upload-idle-timer.ts';
 
-type BootstrapGateIo = Platform &
-  Pick<StartupResults, 'archiveKeys'> &
-  Pick<TestSettings, 'archiveTuning' | 'storageSizes'>;
+type BootstrapGateIo = OpenArchiveIo & OfflineIo & { readonly stopped?: AbortSignal };
 
 const CHECK_EVERY_MS = 2_000;
 const JITTER_MS = 500;

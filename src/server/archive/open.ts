@@ -1,15 +1,24 @@
+import type { Clock } from '../../common/io/clock.ts';
+import type { Disk } from '../../common/io/disk.ts';
 import { LogRateLimiter } from '../../common/io/log-rate-limiter.ts';
+import type { Logger } from '../../common/io/logger.ts';
+import type { ObjectStore, S3Location } from '../../common/io/object-store.ts';
 import { KeyFile, type KeyPurpose } from '../cluster/transport/key-file.ts';
 import type { ArchiveConfig } from '../config/archive-location.ts';
 import { ARCHIVE_KEY_FILE } from '../config/derive-archive.ts';
 import type { ServerConfig } from '../config/server-config.ts';
-import type { Io, Platform, StartupResults, TestSettings } from '../runtime/io.ts';
 import { DirectoryStore } from './directory-store.ts';
-import { ArchiveObjects, NO_ENCRYPTION } from './objects.ts';
+import { type ArchiveIo, ArchiveObjects, NO_ENCRYPTION } from './objects.ts';
 
-type OpenArchiveIo = Platform &
-  Pick<StartupResults, 'archiveKeys'> &
-  Pick<TestSettings, 'archiveTuning'>;
+export interface OpenArchiveIo extends ArchiveIo {
+  readonly clock: Clock;
+  readonly disk: Disk;
+  readonly logger: Logger;
+  /** Absent: the archive can only be a directory. */
+  readonly openS3?: (location: S3Location) => ObjectStore;
+  /** Set if the archive is encrypted. */
+  readonly archiveKeys?: KeyFile;
+}
 
 const LONG_LISTING_NAMES = 100_000;
 const PROGRESS_EVERY_MS = 30_000;
@@ -21,7 +30,10 @@ const ARCHIVE_KEYS: KeyPurpose = {
 };
 
 /** Adds the archive's keys, if it has any. */
-export async function withArchiveKeys({ archive }: ServerConfig, io: Io): Promise<Io> {
+export async function withArchiveKeys<Io extends OpenArchiveIo>(
+  { archive }: ServerConfig,
+  io: Io,
+): Promise<Io> {
   if (archive?.keyFile == null) return io;
   const archiveKeys = new KeyFile({ ...io, path: archive.keyFile, purpose: ARCHIVE_KEYS });
   await archiveKeys.begin();

@@ -18,3 +18,12 @@ export interface StartOverRequest {
  * start is refused. Rejects without running `change` during a shutdown or another restart.
  */
 export type StartOver = (request: StartOverRequest) => Promise<void>;
+
+/** The reason for a log that conflicts with that of a leader. */
+export const CONFLICTING = 'conflicting-history';
+
+export interface SetAsideCause {
+  /** A constant word, fit for a metric's label, such as `conflicting-history`. */
+  readonly reason: string;
+  readonly detail?: string;
+}

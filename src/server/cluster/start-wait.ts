@@ -40,3 +40,9 @@ export class StartWait {
     return this.begunAtMs === null ? 0 : this.nowMs() - this.begunAtMs;
   }
 }
+
+/**
+ * Only the wait for silent peers keeps a starting member from having a leader: it hears one that it
+ * may not follow yet, or reaches a quorum with which it may not elect one yet.
+ */
+export type StartWaitState = 'hears-leader' | 'reaches-quorum';

@@ -1,4 +1,6 @@
+import type { ListenOptions } from '../../common/io/network.ts';
 import { isVoter, type NamedServer, printEnsemble } from '../../common/protocol/ensemble-text.ts';
+import type { ServerAddress } from '../../common/protocol/server-line.ts';
 import { printServerLine } from '../../common/protocol/server-line.ts';
 import type { Configuration } from '../../core/paxos/configuration.ts';
 import { type Membership, membershipToQuorumSpec } from '../../core/state/membership.ts';
@@ -77,4 +79,15 @@ export function serversInFiles({ servers, remainingServer }: EnsembleConfig): Na
 export function lineOf(servers: readonly NamedServer[], id: number): string {
   const server = servers.find((other) => other.id === id);
   return server === undefined ? '' : printServerLine({ ...server, secureClient: undefined });
+}
+
+export function quorumSockets(
+  { quorumListenOnAllIPs }: EnsembleConfig,
+  addresses: readonly ServerAddress[],
+): ListenOptions[] {
+  return addresses.map(({ host, quorumPort }) => ({
+    host: quorumListenOnAllIPs ? undefined : host,
+    port: quorumPort,
+    backlog: undefined,
+  }));
 }

@@ -1,19 +1,21 @@
+import type { Logger } from '../../common/io/logger.ts';
 import { startTask } from '../../common/io/scheduler.ts';
-import type { Platform } from '../runtime/io.ts';
-import type { Directories } from './offline.ts';
+import type { Directories, OfflineIo } from './offline.ts';
 import { listSetAside, type SetAside, UNUSED } from './set-aside.ts';
+
+type MonitorIo = Pick<OfflineIo, 'disk' | 'clock'> & { readonly logger: Logger };
 
 export const SET_ASIDE = 'data has been set aside: inspect it with "quoll log", then remove it';
 
 /** Lists the data that has been set aside, until the operator has removed all of it. */
 export class SetAsideDataMonitor {
   directories: readonly SetAside[] = [];
-  private readonly io: Pick<Platform, 'disk' | 'clock' | 'logger'>;
+  private readonly io: MonitorIo;
   private readonly place: Directories;
   private cancelPoll: (() => void) | null = null;
   private isStopped = false;
 
-  constructor(io: Pick<Platform, 'disk' | 'clock' | 'logger'>, place: Directories) {
+  constructor(io: MonitorIo, place: Directories) {
     this.io = io;
     this.place = place;
   }

@@ -1,9 +1,11 @@
 import { type DirectoryLock, type Disk, DiskError } from '../../common/io/disk.ts';
 import { SPENT } from '../cluster/bootstrap/seeds.ts';
+import type { LineageDirectory } from '../cluster/lineage/driver.ts';
+import type { SetAsideCause } from '../cluster/start-over.ts';
 import { readMarker, writeMarker } from '../storage/directory/marker.ts';
 import { copyFile, listIfThere, pathsOf, removeIfThere } from '../storage/files.ts';
 import type { Directories, OfflineIo } from './offline.ts';
-import { writeSeed } from './seed.ts';
+import { readSeedMarker, writeSeed } from './seed.ts';
 
 const FOLDER = 'set-aside';
 /** In `quoll` from before the first file moves until the last one has; it holds the number. */
@@ -19,14 +21,6 @@ const STAYING = [
 
 /** The reason for a standalone history without any transaction. It has nothing to inspect. */
 export const UNUSED = 'unused-standalone';
-/** The reason for a log that conflicts with that of a leader. */
-export const CONFLICTING = 'conflicting-history';
-
-export interface SetAsideCause {
-  /** A constant word, fit for a metric's label, such as `conflicting-history`. */
-  readonly reason: string;
-  readonly detail?: string;
-}
 
 /** A former data directory of this server. */
 export interface SetAside extends Directories, Required<SetAsideCause> {
@@ -64,6 +58,23 @@ export function setAside(
     await writeMarker(disk, own, PENDING, [`number=${number}\n`, ...lines].join(''));
     return moveAll(disk, directories, number);
   });
+}
+
+export function lineageDirectory(
+  io: Pick<OfflineIo, 'disk' | 'clock'>,
+  directories: Directories,
+): LineageDirectory {
+  const { dataDir, dataLogDir = dataDir } = directories;
+  const hasUnchosenSeed = async (): Promise<boolean> => {
+    const seed = await readSeedMarker(io.disk, dataDir);
+    return typeof seed === 'object' && seed !== null && seed.kind !== 'spent';
+  };
+  return {
+    dataDir,
+    dataLogDir,
+    hasUnchosenSeed,
+    setAside: (cause) => setAside(io, directories, cause),
+  };
 }
 
 /** True if a move was interrupted. Until it is finished, the directory must not be opened. */

@@ -1,5 +1,4 @@
 import { type QuorumSpec, Quorums } from '../../core/paxos/quorum.ts';
-import type { AdmissionStatus } from '../cluster/admission/status.ts';
 import { REASONS } from './reasons.ts';
 
 /** What a member knows after it has been without a leader for longer than an election takes. */
@@ -12,7 +11,17 @@ export interface DiagnosisFacts {
   readonly unresolved: readonly number[];
   /** Its own log may lack acknowledged entries, so it does not vote. */
   readonly isCorrupt: boolean;
-  readonly admission: AdmissionStatus;
+  readonly admission: AdmissionFacts;
+}
+
+/** `AdmissionStatus` in `server/cluster/admission` describes these fields. */
+interface AdmissionFacts {
+  readonly conflicts: readonly number[];
+  readonly unlisted: readonly number[];
+  readonly unlistedBy: readonly number[];
+  readonly duplicates: readonly number[];
+  readonly awaited: readonly number[];
+  readonly isRolledBack: boolean;
 }
 
 /** The reasons (`REASONS`) that `hlth` also reports as its `diagnosis`. */
@@ -51,7 +60,7 @@ export interface Observations {
   readonly conflict: { readonly code: string; readonly servers: readonly number[] } | null;
   /** From `diagnose`; null while there is a leader, or an election may still succeed. */
   readonly leaderless: Diagnosis | null;
-  readonly admission: AdmissionStatus | null;
+  readonly admission: AdmissionFacts | null;
 }
 
 /** The most urgent problem of a server, or null. Pure. */

@@ -1,4 +1,3 @@
-import type { FollowerStatus, ServerMode } from '../admin/status.ts';
 import type { UndoHistoryShortfall } from '../storage/undo/undo-shortfall-monitor.ts';
 import type { Diagnosis } from './diagnosis.ts';
 import type { ServerPhase, ServiceState, Volume } from './service-state.ts';
@@ -64,4 +63,17 @@ export interface HealthReport {
     /** See `AdmissionStatus`. */
     readonly votesWith?: readonly number[] | undefined;
   } | null;
+}
+
+export type ServerMode = 'standalone' | 'leader' | 'follower' | 'observer' | 'read-only';
+
+/** A follower's progress. */
+export interface FollowerStatus {
+  readonly id: number;
+  readonly role: 'voter' | 'observer' | 'learner';
+  /** Its log is the leader's, as far as was sent. */
+  readonly isSynced: boolean;
+  readonly isConnected: boolean;
+  /** Slots that the leader has and that are not known to be durable there. */
+  readonly lagSlots: number;
 }

@@ -1,6 +1,7 @@
 import { expect, it } from 'vitest';
+import { CONFLICTING } from '../../server/cluster/start-over.ts';
 import { rescue } from '../../server/datadir/rescue.ts';
-import { CONFLICTING, setAside } from '../../server/datadir/set-aside.ts';
+import { setAside } from '../../server/datadir/set-aside.ts';
 import { Commands } from '../verdicts/commands.test-helper.ts';
 import { Deployment } from '../verdicts/deployment.test-helper.ts';
 

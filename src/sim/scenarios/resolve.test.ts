@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import type { Keep } from '../../server/runtime/operator/messages.ts';
+import type { Keep } from '../../server/cluster/lineage/sides.ts';
 import { simulatedConfig } from '../config.ts';
 import { ALL, EnsembleWithSpares, SHORT_LOG, STAGING } from './ensemble-with-spares.test-helper.ts';
 

@@ -1,5 +1,5 @@
 import { assert } from '../../common/base/assert.ts';
-import { KEEP_CHOICES } from '../../server/runtime/operator/messages.ts';
+import { KEEP_CHOICES } from '../../server/cluster/lineage/sides.ts';
 import {
   ALL,
   EnsembleWithSpares,

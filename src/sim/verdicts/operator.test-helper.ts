@@ -1,4 +1,4 @@
-import { KEEP_CHOICES, type Keep } from '../../server/runtime/operator/messages.ts';
+import { KEEP_CHOICES, type Keep } from '../../server/cluster/lineage/sides.ts';
 import type { Finding } from './commands.test-helper.ts';
 import type { Cause, Deployment } from './deployment.test-helper.ts';
 import { recoverOn } from './mistakes.test-helper.ts';

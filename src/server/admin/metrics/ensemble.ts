@@ -1,6 +1,6 @@
+import type { FollowerStatus } from '../../health/report.ts';
 import type { ServerContext } from '../../port/context.ts';
 import type { ProcessStatus } from '../process-status.ts';
-import type { FollowerStatus } from '../status.ts';
 import type { MetricsSink } from './sink.ts';
 
 /** A member's metrics about its ensemble, and the leader's about its followers. */

@@ -1,16 +1,30 @@
+import type { PeerAddress, PeerConnections } from '../../cluster/transport/peers.ts';
+import type { ServerConfig } from '../../config/server-config.ts';
 import type { Replica } from '../../replica/replica.ts';
 import type { Snapshotter } from '../../replica/snapshotter.ts';
-import type { ReplicaInputs } from '../../runtime/instance/create-replica.ts';
-import type { MemberPeering } from '../../runtime/roles/member-peering.ts';
-import { openArchive } from '../open.ts';
+import type { Storage } from '../../storage/storage.ts';
+import { type OpenArchiveIo, openArchive } from '../open.ts';
 import { ARCHIVE_TUNING } from '../tuning.ts';
 import { Archiver } from './archiver.ts';
 import type { Checkpoint } from './source.ts';
 
-export interface ArchiverParts {
+interface ArchiverInputs {
+  readonly config: ServerConfig;
+  readonly io: OpenArchiveIo & { readonly hostName?: string };
+  readonly storage: Storage;
+  readonly role: { readonly serverId: number; readonly isDynamic: boolean };
+}
+
+interface ArchiverPeers {
+  readonly peers: Pick<PeerConnections, 'sendArchived'>;
+  configuredOthers(): readonly PeerAddress[];
+  isConnected(serverId: number): boolean;
+}
+
+interface ArchiverParts {
   readonly replica: Replica;
   /** Null on a standalone server. */
-  readonly member: MemberPeering | null;
+  readonly member: ArchiverPeers | null;
   /** Of the last slot that was applied. */
   readonly appliedHash: () => Uint8Array;
   readonly snapshotter: Snapshotter;
@@ -18,7 +32,7 @@ export interface ArchiverParts {
 
 /** Null without `quoll.archive.url`, and on a dynamic observer. */
 export function createArchiver(
-  { config, io, storage, role }: ReplicaInputs,
+  { config, io, storage, role }: ArchiverInputs,
   { replica, member, appliedHash, snapshotter }: ArchiverParts,
 ): Archiver | null {
   const { archive } = config;

@@ -1,20 +1,27 @@
 import type { Anchor } from '../../../common/base/anchor.ts';
+import type { Checksums } from '../../../common/io/checksums.ts';
+import type { Clock } from '../../../common/io/clock.ts';
+import type { Logger } from '../../../common/io/logger.ts';
 import type { Peer } from '../../../common/io/network.ts';
 import { startTask } from '../../../common/io/scheduler.ts';
+import type { NamedServer } from '../../../common/protocol/ensemble-text.ts';
 import { sameBallot } from '../../../core/paxos/ballot.ts';
 import { type Configuration, isVoterIn } from '../../../core/paxos/configuration.ts';
 import { type Entry, EntryKind } from '../../../core/paxos/entry.ts';
 import type { Membership } from '../../../core/state/membership.ts';
-import type { ServerConfig } from '../../config/server-config.ts';
-import { CONFLICTING, setAside } from '../../datadir/set-aside.ts';
+import type { EnsembleConfig, ServerConfig } from '../../config/server-config.ts';
 import type { Replica } from '../../replica/replica.ts';
-import type { PeeringOptions, StartWaitState } from '../../runtime/roles/peering.ts';
-import type { ReplicatedRole } from '../../runtime/roles/replicated.ts';
+import type { Storage } from '../../storage/storage.ts';
 import type { PeerHistory } from '../catch-up/incoming-transfer.ts';
 import type { Candidacy } from '../leadership/candidacy.ts';
-import type { LineageDriver } from '../lineage/driver.ts';
+import type { PeerPoll } from '../peer-poll.ts';
+import type { DataGuard } from '../security/data-guard.ts';
+import type { StartOver } from '../start-over.ts';
+import { CONFLICTING, type SetAsideCause } from '../start-over.ts';
+import type { StartWait, StartWaitState } from '../start-wait.ts';
 import type { Connections } from '../transport/gate.ts';
 import type { Hello } from '../transport/hello.ts';
+import type { PeerEndpoint } from '../transport/listener.ts';
 import { peerAddresses, serversInFiles } from '../voters.ts';
 import { PeerAddressBook } from './address-book.ts';
 import { sameAddress } from './addresses.ts';
@@ -31,13 +38,36 @@ const PROBE_INTERVAL_AFTER_QUORUM_MS = 1_000;
 const REJOINING =
   'conflicting log: setting the data aside and rejoining the ensemble; writes that only this server has are lost to clients, and "quoll log" lists them';
 
-export interface MemberAdmissionOptions extends PeeringOptions {
-  readonly role: ReplicatedRole & {
-    readonly peerNotes: PeerNotesStore;
-    readonly startState: StartupWatermarks;
-    readonly lineage: LineageDriver;
-    readonly firstMembership: Membership | null;
+/** The parts of a member that outlast its replica instances. */
+export interface AdmittedMember extends PeerEndpoint {
+  readonly config: EnsembleConfig;
+  readonly servers: EnsembleConfig['servers'];
+  readonly initialConfiguration: Configuration;
+  readonly firstMembership: Membership | null;
+  readonly peerPoll: PeerPoll;
+  readonly peerNotes: PeerNotesStore;
+  readonly startWait: StartWait;
+  readonly startState: StartupWatermarks;
+  readonly lineage: {
+    readonly isLooking: boolean;
+    readonly barsElections: boolean;
+    readonly directory: { setAside(cause: SetAsideCause): Promise<{ readonly dataDir: string }> };
   };
+}
+
+export interface MemberAdmissionOptions {
+  readonly io: {
+    readonly clock: Clock;
+    readonly logger: Logger;
+    readonly checksums: Checksums;
+    readonly readServerLines?: (path: string) => Promise<readonly NamedServer[]>;
+  };
+  readonly role: AdmittedMember;
+  readonly storage: Storage;
+  readonly guard: DataGuard;
+  readonly membership: () => Membership | null;
+  readonly startOver: StartOver;
+  readonly mayRestart: () => boolean;
   readonly connections: () => Connections;
   readonly refuse: (hello: Hello) => string | null;
   readonly candidacy: () => Candidacy;
@@ -47,7 +77,7 @@ export interface MemberAdmissionOptions extends PeeringOptions {
   readonly onTrust: () => void;
 }
 
-/** Runs `server/cluster/admission` for one replica instance of a member. */
+/** Runs the gate and the plan for elections, for one replica instance of a member. */
 export class MemberAdmission {
   readonly addressBook: PeerAddressBook;
   readonly gate: PeerAdmission;
@@ -139,7 +169,7 @@ export class MemberAdmission {
     this.gate.start(replica, config.forceSync);
     paxos.setIgnoresLeaders(this.ignoresLeaders);
     this.stops = [
-      startTask(clock, 'admission', () => this.poll(replica, config)),
+      startTask(clock, 'admission', () => this.poll(replica)),
       startTask(clock, 'peerNotes', () => peerNotes.saveIfDue()),
     ];
   }
@@ -303,8 +333,8 @@ export class MemberAdmission {
    * The history that a quorum follows wins. Two ensembles that both serve are left alone, and so
    * are two histories of which neither has a quorum.
    */
-  private poll(replica: Replica, config: ServerConfig): void {
-    const { io, startOver, mayRestart, canElect } = this.options;
+  private poll(replica: Replica): void {
+    const { io, role, startOver, mayRestart, canElect } = this.options;
     this.gate.poll();
     if (this.hasNotedUse) this.addressBook.noteUse();
     void this.rereadFiles(replica);
@@ -317,7 +347,7 @@ export class MemberAdmission {
       detail: `decided up to slot ${decidedSlot}; server ${leader} leads with a conflicting log`,
     };
     const change = async (): Promise<void> => {
-      const { dataDir } = await setAside(io, config, cause);
+      const { dataDir } = await role.lineage.directory.setAside(cause);
       io.logger.error({ leader, decidedSlot, directory: dataDir }, REJOINING);
     };
     startOver({ reason: cause.reason, change }).catch((error: unknown) => {

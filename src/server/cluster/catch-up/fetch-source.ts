@@ -1,15 +1,26 @@
 import { hexOf } from '../../../common/base/bytes.ts';
+import type { Clock } from '../../../common/io/clock.ts';
 import type { EnsembleConfig } from '../../config/server-config.ts';
 import type { Replica } from '../../replica/replica.ts';
-import type { PeeringOptions } from '../../runtime/roles/peering.ts';
+import type { Snapshotter } from '../../replica/snapshotter.ts';
 import { logBytesBetween } from '../../storage/log/log-size.ts';
 import { GENESIS_HASH } from '../../storage/log/record.ts';
+import type { Storage } from '../../storage/storage.ts';
 import type { FetchSource } from './fetch-server.ts';
+
+interface SourceOptions {
+  readonly io: { readonly clock: Clock };
+  readonly role: { readonly config: EnsembleConfig };
+  readonly storage: Storage;
+  readonly snapshotter: Pick<Snapshotter, 'ensure'>;
+  readonly guard: Pick<FetchSource, 'lastSlotFor'>;
+  readonly historyBytes: number;
+}
 
 /** The log and snapshots that peers may fetch from this replica. */
 export function fetchSource(
   replica: Replica,
-  options: PeeringOptions & { readonly role: { readonly config: EnsembleConfig } },
+  options: SourceOptions,
   member: Pick<FetchSource, 'anchorUpTo' | 'notes' | 'isForeignTo'>,
 ): FetchSource {
   const { storage, snapshotter, io, guard } = options;

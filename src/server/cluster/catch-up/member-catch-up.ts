@@ -1,27 +1,50 @@
+import type { Clock } from '../../../common/io/clock.ts';
 import { NO_SERVER } from '../../../common/protocol/server-id.ts';
 import { sameBallot } from '../../../core/paxos/ballot.ts';
 import type { Replica } from '../../replica/replica.ts';
-import type { KnownPeers, MemberPeeringOptions } from '../../runtime/roles/known-peers.ts';
+import type { Snapshotter } from '../../replica/snapshotter.ts';
+import type { AdmittedMember, MemberAdmission } from '../admission/member-admission.ts';
 import type { PeerAddress } from '../transport/peers.ts';
 import { peerAddresses } from '../voters.ts';
 import { Fetcher } from './fetcher.ts';
-import { CatchUpReceiver } from './receiver.ts';
+import type { LogPinClient } from './log-pin-client.ts';
+import { CatchUpReceiver, type ReceiverOptions } from './receiver.ts';
 
 const ANY_PEER = NO_SERVER;
 /** Voters that have not decided a write within this time are taken to need one more. */
 const UNDECIDED_MS_MAX = 3_000;
 
-/** Runs `server/cluster/catch-up` for a member: when it fetches, and from which peers. */
+interface MemberCatchUpOptions extends ReceiverOptions {
+  readonly io: { readonly clock: Clock };
+  readonly role: AdmittedMember & { readonly line: string; readonly logPin: LogPinClient };
+  readonly prefersSnapshot: () => boolean;
+  readonly snapshotter: Pick<Snapshotter, 'precedence'>;
+}
+
+/** What a member knows of its peers. `KnownPeers` describes these members. */
+interface Sources {
+  readonly replica: Replica | null;
+  readonly admission: MemberAdmission;
+  readonly learners: ReadonlyMap<number, PeerAddress>;
+  readonly hasCurrentMembership: boolean;
+  members(): readonly PeerAddress[];
+  others(): PeerAddress[];
+  configuredOthers(): PeerAddress[];
+  isConnected(serverId: number): boolean;
+  canElect(replica: Replica, withSelf?: boolean): boolean;
+}
+
+/** Decides when a member fetches, and from which peers. */
 export class MemberCatchUp {
   readonly target: CatchUpReceiver;
   readonly fetcher: Fetcher;
-  private readonly options: MemberPeeringOptions;
-  private readonly known: KnownPeers;
+  private readonly options: MemberCatchUpOptions;
+  private readonly known: Sources;
   private checksWithoutSync = 0;
   /** Where a peer's log ended at that time. */
   private seen = { slot: 0, atMs: 0 };
 
-  constructor(options: MemberPeeringOptions, known: KnownPeers) {
+  constructor(options: MemberCatchUpOptions, known: Sources) {
     this.options = options;
     this.known = known;
     const { admission } = known;

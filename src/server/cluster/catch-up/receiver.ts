@@ -1,24 +1,31 @@
 import type { Anchor } from '../../../common/base/anchor.ts';
 import type { BallotRange } from '../../../core/paxos/ballot-ranges.ts';
 import type { Unchained } from '../../../core/paxos/entry.ts';
-import type { Peering, PeeringOptions } from '../../runtime/roles/peering.ts';
+import type { Replica } from '../../replica/replica.ts';
 import { GENESIS_HASH } from '../../storage/log/record.ts';
 import type { Storage } from '../../storage/storage.ts';
 import type { PeerNotesStore } from '../admission/peer-notes-store.ts';
 import type { FetchTarget, SnapshotSink } from './incoming-transfer.ts';
 
+export interface ReceiverOptions {
+  readonly storage: Storage;
+  /** Replaces this replica's data with a peer's snapshot, by `install`. */
+  readonly restartFromSnapshot: (install: () => Promise<unknown>) => Promise<void>;
+  readonly mayRestart: () => boolean;
+}
+
 /** Receives a peer's bulk transfer: entries go to the replica, and a snapshot to the disk. */
 export class CatchUpReceiver implements FetchTarget {
   /** The slot of the snapshot that is being received; 0 if there is none. */
   private incomingSlot = 0;
-  private readonly options: PeeringOptions;
-  private readonly peering: Pick<Peering, 'replica'>;
+  private readonly options: ReceiverOptions;
+  private readonly peering: { readonly replica: Replica | null };
   /** Null on a dynamic observer. */
   private readonly peerNotes: PeerNotesStore | null;
 
   constructor(
-    options: PeeringOptions,
-    peering: Pick<Peering, 'replica'>,
+    options: ReceiverOptions,
+    peering: { readonly replica: Replica | null },
     peerNotes: PeerNotesStore | null,
   ) {
     this.peering = peering;

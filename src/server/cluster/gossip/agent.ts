@@ -1,8 +1,16 @@
 import type { Anchor } from '../../../common/base/anchor.ts';
 import { hexOf } from '../../../common/base/bytes.ts';
+import type { Checksums } from '../../../common/io/checksums.ts';
+import type { Ciphers } from '../../../common/io/ciphers.ts';
+import type { Clock } from '../../../common/io/clock.ts';
+import type { Datagrams } from '../../../common/io/datagrams.ts';
+import type { Disk } from '../../../common/io/disk.ts';
 import { DiskError } from '../../../common/io/disk.ts';
+import type { Logger } from '../../../common/io/logger.ts';
+import type { Network } from '../../../common/io/network.ts';
 import { checksIn } from '../../../common/io/schedule.ts';
 import { startTask } from '../../../common/io/scheduler.ts';
+import type { Secrets } from '../../../common/io/secrets.ts';
 import { serverOfTag } from '../../../common/protocol/server-id.ts';
 import { isValidMeta } from '../../../core/gossip/codec-facts.ts';
 import { isRoot, type Meta } from '../../../core/gossip/member.ts';
@@ -11,13 +19,15 @@ import type { MemberChange, MemberChangeKind } from '../../../core/gossip/output
 import type { Entry } from '../../../core/paxos/entry.ts';
 import type { Membership } from '../../../core/state/membership.ts';
 import type { GossipConfig, ServerConfig } from '../../config/server-config.ts';
+import type { ReplicaHooks } from '../../replica/hooks.ts';
 import type { Replica } from '../../replica/replica.ts';
 import type { EventLoopTurn } from '../../replica/turn.ts';
-import type { Platform, StartupResults, TestSettings } from '../../runtime/io.ts';
 import { loadIncarnation, saveIncarnation } from '../../storage/directory/incarnation.ts';
 import { chainHash } from '../../storage/log/record.ts';
 import type { Storage } from '../../storage/storage.ts';
 import type { DataGuard } from '../security/data-guard.ts';
+import type { PeerSecurity } from '../security/peer-security.ts';
+import type { KeyFile } from '../transport/key-file.ts';
 import { PeerTimeouts } from '../transport/peer-timeouts.ts';
 import { parseAddress } from './address.ts';
 import { type DriverOptions, GossipDriver, type Incarnations } from './driver.ts';
@@ -32,9 +42,21 @@ import {
   voterAddresses,
 } from './meta.ts';
 
-type AgentIo = Platform &
-  Pick<StartupResults, 'keyFile' | 'peerSecurity'> &
-  Pick<TestSettings, 'hooks' | 'messageNumberBase'>;
+interface AgentIo {
+  readonly clock: Clock;
+  readonly disk: Disk;
+  readonly network: Network;
+  readonly secrets: Secrets;
+  readonly checksums: Checksums;
+  readonly logger: Logger;
+  /** Absent: gossip is off. */
+  readonly datagrams?: Datagrams;
+  readonly ciphers?: Ciphers;
+  readonly keyFile?: KeyFile;
+  readonly peerSecurity?: PeerSecurity;
+  readonly hooks?: Pick<ReplicaHooks, 'onGossipFailed'>;
+  readonly messageNumberBase?: number;
+}
 
 /** After this long without a known peer, the server logs that it is isolated. */
 const CHECKS_BEFORE_ISOLATED = checksIn('gossipMetadata', 30_000);

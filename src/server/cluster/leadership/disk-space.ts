@@ -27,3 +27,13 @@ export function successorWithSpace(
   const best = paxos.successors.find(({ id, keepsUp }) => keepsUp && candidacyOf(id).isHealthy);
   return best !== undefined && paxos.canElectSuccessor(canPromise) ? best.id : null;
 }
+
+/** What a server knows of the voters' disks. */
+export interface VoterDisks {
+  /** No write can be decided without a voter whose disk is full. */
+  readonly isQuorumFull: boolean;
+  /** The other voters with a working disk can decide writes. False if that is unknown. */
+  readonly hasHealthyQuorum: boolean;
+  /** On the leader: a voter that has disk space and can be elected, or null. */
+  readonly successorWithSpace: number | null;
+}

@@ -1,17 +1,22 @@
+import type { Clock } from '../../../common/io/clock.ts';
+import type { Logger } from '../../../common/io/logger.ts';
 import { schedulerOf } from '../../../common/io/scheduler.ts';
 import { Quorums } from '../../../core/paxos/quorum.ts';
+import type { EnsembleConfig } from '../../config/server-config.ts';
 import type { Replica } from '../../replica/replica.ts';
-import type { VoterDisks } from '../../runtime/disk/policy.ts';
-import type { PeeringOptions } from '../../runtime/roles/peering.ts';
-import type { ReplicatedRole } from '../../runtime/roles/replicated.ts';
+import type { Storage } from '../../storage/storage.ts';
+import type { PeerEndpoint } from '../transport/listener.ts';
 import type { PeerConnections } from '../transport/peers.ts';
 import { type Candidacy, defaultPriority } from './candidacy.ts';
+import type { VoterDisks } from './disk-space.ts';
 import { isQuorumFull, type Space, successorWithSpace } from './disk-space.ts';
 import { LeaderPlacement } from './placement.ts';
 import { LeaderTransfer } from './transfer.ts';
 
-export interface MemberLeadershipOptions extends Pick<PeeringOptions, 'io' | 'storage'> {
-  readonly role: ReplicatedRole;
+export interface MemberLeadershipOptions {
+  readonly io: { readonly clock: Clock; readonly logger: Logger };
+  readonly storage: Storage;
+  readonly role: PeerEndpoint & { readonly config: Pick<EnsembleConfig, 'leaderPriority'> };
   readonly replica: Replica;
   readonly peers: PeerConnections;
   /** Null if the peer is not connected, or runs a version that reports none. */
@@ -20,7 +25,7 @@ export interface MemberLeadershipOptions extends Pick<PeeringOptions, 'io' | 'st
   readonly canElect: () => boolean;
 }
 
-/** Runs `server/cluster/leadership` for one replica instance of a member. */
+/** Places and transfers the leadership for one replica instance of a member. */
 export class MemberLeadership implements VoterDisks {
   readonly transfer: LeaderTransfer;
   private readonly options: MemberLeadershipOptions;

@@ -1,4 +1,5 @@
-import type { OfflineIo } from '../../datadir/offline.ts';
+import type { Checksums } from '../../../common/io/checksums.ts';
+import type { Disk } from '../../../common/io/disk.ts';
 import { decodeCheckedFile, writeCheckedFile } from '../../storage/directory/checked-file.ts';
 import { missingOrUnreadable, pathsOf, readStart, removeIfThere } from '../../storage/files.ts';
 import {
@@ -14,7 +15,10 @@ const NAME = 'ancestors';
 const VERSION = 1;
 const FILE_BYTES_MAX = 8_192;
 
-type Io = Pick<OfflineIo, 'disk' | 'checksums'>;
+interface Io {
+  readonly disk: Disk;
+  readonly checksums: Checksums;
+}
 
 /** None if the file is missing or corrupt: a member then learns them from its peers again. */
 export async function readAncestors({ disk, checksums }: Io, dataDir: string): Promise<Ancestor[]> {
@@ -26,7 +30,7 @@ export async function readAncestors({ disk, checksums }: Io, dataDir: string): P
   return ancestors ?? [];
 }
 
-export function removeAncestors(disk: Io['disk'], dataDir: string): Promise<void> {
+export function removeAncestors(disk: Disk, dataDir: string): Promise<void> {
   return removeIfThere(disk, `${pathsOf(dataDir).own}/${NAME}`);
 }
 

@@ -1,10 +1,10 @@
 import { hexOf } from '../../../common/base/bytes.ts';
 import { sleep } from '../../../common/io/clock.ts';
-import type { EnsembleConflict } from '../../admin/status.ts';
-import type { Keep } from '../../runtime/operator/messages.ts';
 import type { LineageDriver } from './driver.ts';
 import { type Loser, planRejoining, type Rejoining } from './rejoining.ts';
+import type { EnsembleConflict } from './service-plan.ts';
 import { isSearching, tailOf, writesSinceSplit } from './side-writes.ts';
+import type { Keep } from './sides.ts';
 import { type ComparedSide, type SideMember, sideOf } from './sides.ts';
 import { isOfEnsemble, type LineageSummary } from './summary.ts';
 

@@ -2,25 +2,26 @@ import { assert } from '../../../common/base/assert.ts';
 import { sameBytes } from '../../../common/base/bytes.ts';
 import { CHECKS } from '../../../common/base/check.ts';
 import { Reader } from '../../../common/base/reader.ts';
+import type { Checksums } from '../../../common/io/checksums.ts';
+import type { Clock } from '../../../common/io/clock.ts';
+import type { Disk } from '../../../common/io/disk.ts';
+import type { Logger } from '../../../common/io/logger.ts';
 import { SCHEDULE } from '../../../common/io/schedule.ts';
 import { startTask } from '../../../common/io/scheduler.ts';
+import type { Secrets } from '../../../common/io/secrets.ts';
 import type { NamedServer } from '../../../common/protocol/ensemble-text.ts';
 import type { Configuration } from '../../../core/paxos/configuration.ts';
 import type { Membership } from '../../../core/state/membership.ts';
 import type { State } from '../../../core/state/state.ts';
 import type { Timeouts } from '../../config/timeouts.ts';
-import type { Directories } from '../../datadir/offline.ts';
-import { readSeedMarker } from '../../datadir/seed.ts';
-import { setAside } from '../../datadir/set-aside.ts';
 import { REASONS } from '../../health/reasons.ts';
-import type { Platform, StartupResults, TestSettings } from '../../runtime/io.ts';
+import type { Condition } from '../../health/service-state.ts';
 import { pathsOf } from '../../storage/files.ts';
 import { readSuperblocks } from '../../storage/superblock/superblock.ts';
 import { loadPeerNotes } from '../admission/peer-notes.ts';
 import { addressesOfAll, areDisjoint } from '../admission/used-addresses.ts';
-import type { BootstrapObstacle } from '../bootstrap/plan.ts';
 import { awaitedIn, type PeerPoll, type PollResult, serverIdsOf } from '../peer-poll.ts';
-import type { StartOverRequest } from '../start-over.ts';
+import type { SetAsideCause, StartOverRequest } from '../start-over.ts';
 import { FrameType } from '../transport/frames.ts';
 import { type Hello, Purpose } from '../transport/hello.ts';
 import type { PeerIo, PeerListener } from '../transport/listener.ts';
@@ -45,9 +46,22 @@ import {
 } from './step.ts';
 import { isOfEnsemble, type LineageSummary, type LiveStatus, putSummary } from './summary.ts';
 
-type LineageIo = Platform &
-  Pick<StartupResults, 'archiveKeys'> &
-  Pick<TestSettings, 'archiveTuning' | 'storageSizes'>;
+export interface LineageIo {
+  readonly clock: Clock;
+  readonly disk: Disk;
+  readonly checksums: Checksums;
+  readonly secrets: Secrets;
+  readonly logger: Logger;
+}
+
+/** The data directory of the server. */
+export interface LineageDirectory {
+  readonly dataDir: string;
+  readonly dataLogDir: string;
+  /** It has a seed that no ensemble has chosen yet. */
+  hasUnchosenSeed(): Promise<boolean>;
+  setAside(cause: SetAsideCause): Promise<{ readonly dataDir: string }>;
+}
 
 const ROUND_MS = SCHEDULE.lineage.periodMs;
 const PURPOSES: number[] = [Purpose.lineage, Purpose.lineageNews];
@@ -68,7 +82,7 @@ export interface LineageSelf {
   readonly listener: PeerListener;
   readonly peerPoll: PeerPoll;
   /** What keeps an empty server from joining. */
-  readonly obstacle: BootstrapObstacle | null;
+  readonly obstacle: Condition | null;
 }
 
 /** Polls other ensembles, gives the facts to `stepLineage`, and performs its actions. */
@@ -76,7 +90,7 @@ export class LineageDriver {
   readonly self: LineageSelf;
   readonly localHistory: LocalHistoryReporter;
   readonly conflictReporter: ConflictReporter;
-  readonly directories: Directories;
+  readonly directory: LineageDirectory;
   readonly neighbors: NeighborPoller;
   /** See `LineageSummary.isRecovering`. */
   isRecovering = false;
@@ -101,10 +115,15 @@ export class LineageDriver {
   /** Storage may close under a task, or the disk may be full. A later round tries again. */
   private readonly retry = (error: unknown) => this.io.logger.debug({ error }, 'lineage: retrying');
 
-  constructor(self: LineageSelf, io: LineageIo, directories: Directories, settings: JoinSettings) {
+  constructor(
+    self: LineageSelf,
+    io: LineageIo,
+    directory: LineageDirectory,
+    settings: JoinSettings,
+  ) {
     this.self = self;
     this.io = io;
-    this.directories = directories;
+    this.directory = directory;
     this.runId = new Reader(io.secrets.randomBytes(4)).i32();
     this.localHistory = new LocalHistoryReporter(io.clock, this.timeouts);
     this.conflictReporter = new ConflictReporter(this.localHistory, self.servers, settings);
@@ -122,14 +141,13 @@ export class LineageDriver {
   /** Call before the quorum port opens, so that old members find a successor while it loads. */
   async load(): Promise<void> {
     const { io } = this;
-    const { dataDir } = this.directories;
+    const { dataDir } = this.directory;
     const [ancestors, { newest }, summaries] = await Promise.all([
       readAncestors(io, dataDir),
       readSuperblocks(io.disk, io.checksums, pathsOf(dataDir).own),
       loadPeerNotes(io, dataDir),
     ]);
-    const seed = ancestors.length === 0 ? null : await readSeedMarker(io.disk, dataDir);
-    const isUnchosen = typeof seed === 'object' && seed !== null && seed.kind !== 'spent';
+    const isUnchosen = ancestors.length > 0 && (await this.directory.hasUnchosenSeed());
     this.clusterId = isUnchosen ? null : (newest?.clusterId ?? null);
     this.ancestors = this.stored = ancestors;
     if (summaries !== null && newest !== null && sameBytes(summaries.clusterId, newest.clusterId))
@@ -292,7 +310,7 @@ export class LineageDriver {
       // A role that still runs would write into the moved files, or create new ones beside them.
       assert(this.isStopped, 'the data is set aside before its role has closed');
       if (!isDue()) return;
-      await setAside(this.io, this.directories, { reason, detail }).catch((error: unknown) => {
+      await this.directory.setAside({ reason, detail }).catch((error: unknown) => {
         this.io.logger.error({ error, reason: detail }, 'cannot change the data directory');
         throw error;
       });
@@ -388,8 +406,8 @@ export class LineageDriver {
   }
 
   private save(): Promise<unknown> {
-    const { ancestors, stored, io, directories } = this;
-    const write = () => writeAncestors(io, directories.dataDir, ancestors);
+    const { ancestors, stored, io, directory } = this;
+    const write = () => writeAncestors(io, directory.dataDir, ancestors);
     if (ancestors !== stored)
       this.saving = this.saving.then(write).then(() => (this.stored = ancestors), this.retry);
     return this.saving;

@@ -1,6 +1,5 @@
 /** Compares the log of a survivor with the writes that dynamic observers have reported to it. */
 
-import type { LeadingObserver } from '../../runtime/operator/messages.ts';
 import type { LineageInstance } from './history-reporter.ts';
 import { contains } from './later-writes.ts';
 
@@ -26,4 +25,12 @@ export function observerRefusal([first]: readonly LeadingObserver[]): string | n
   if (first === undefined) return null;
   // Without quotes, or the command would get the survivor's --config, which the observer may lack.
   return `dynamic observer ${first.serverId} at ${first.address} has later writes; add --accept-loss to recover with the older data, or keep them: stop all servers, and run this with the data directory of that observer: quoll recover DIR --into NEW`;
+}
+
+/** A dynamic observer that has a client's write which the survivor lacks. */
+export interface LeadingObserver {
+  readonly serverId: number;
+  readonly address: string;
+  /** Of its last such write. */
+  readonly slot: number;
 }

@@ -193,3 +193,6 @@ function findingOf(
   const addresses = new Set(servers.map((one) => ('text' in one ? one.text : one.address)));
   return { code, servers: serverIdsOf(servers), detail: [...addresses].join(', ') };
 }
+
+/** This ensemble and a relative are both running. `side` is this server's. */
+export type EnsembleConflict = NonNullable<ServicePlan['conflict']>;

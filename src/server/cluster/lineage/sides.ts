@@ -32,3 +32,7 @@ export function sideOf(name: string, members: readonly SideMember[]): ConflictSi
     last: best ? { zxid: best.zxid, timeMs: best.timeMs, znodes: best.znodes } : null,
   };
 }
+
+export const KEEP_CHOICES = ['old', 'new', 'this', 'other'] as const;
+
+export type Keep = (typeof KEEP_CHOICES)[number];

@@ -1,8 +1,9 @@
 import type { Disk } from '../../../common/io/disk.ts';
 import type { Logger } from '../../../common/io/logger.ts';
 import { isVoter } from '../../../common/protocol/ensemble-text.ts';
+import type { HardState } from '../../../core/paxos/hard-state.ts';
+import type { State } from '../../../core/state/state.ts';
 import type { EnsembleConfig } from '../../config/server-config.ts';
-import type { Recovered } from '../../datadir/recover.ts';
 import { writeInheritedLines } from '../../storage/directory/inherited-lines.ts';
 import { bootstrapText } from '../voters.ts';
 import { desiredMembership, type ServerLines } from './server-lines.ts';
@@ -19,7 +20,7 @@ export async function loadServerLines(
   disk: Disk,
   dataDir: string,
   config: EnsembleConfig,
-  { state }: Recovered,
+  { state }: { readonly state: State },
   stored: string | null,
 ): Promise<ServerLines | null> {
   const mode = config.applyServerLines;
@@ -41,7 +42,7 @@ export async function loadServerLines(
 export function logVoterMismatch(
   logger: Logger,
   config: EnsembleConfig,
-  recovered: Recovered,
+  recovered: { readonly hardState: HardState },
 ): void {
   if (config.applyServerLines !== 'never') return;
   const files = config.servers.filter(isVoter).map(({ id }) => id);

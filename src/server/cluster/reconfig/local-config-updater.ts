@@ -1,16 +1,33 @@
 import type { EnsembleText, NamedServer } from '../../../common/protocol/ensemble-text.ts';
+import type { ClientAddress, ServerLine } from '../../../common/protocol/server-line.ts';
 import { clientPartOf } from '../../../common/protocol/server-line.ts';
 import { type Membership, membershipText } from '../../../core/state/membership.ts';
 import type { EnsembleConfig } from '../../config/server-config.ts';
-import type { ClientListener } from '../../runtime/client-listener.ts';
-import type { Platform } from '../../runtime/io.ts';
-import { quorumSockets } from '../../runtime/roles/quorum-port.ts';
 import type { PeerNotesStore } from '../admission/peer-notes-store.ts';
 import type { PeerListener } from '../transport/listener.ts';
+import { quorumSockets } from '../voters.ts';
 import { applyChange, sameAddresses, withServerLines } from './config-file.ts';
-import { binds, isLocalHost, type PublishedAddress } from './published-address.ts';
+import {
+  binds,
+  isLocalHost,
+  type PublishedAddress,
+  type PublishedAddressIo,
+} from './published-address.ts';
 
-type UpdaterIo = Pick<Platform, 'clock' | 'disk' | 'network' | 'logger' | 'rewriteFile'>;
+interface UpdaterIo extends PublishedAddressIo {
+  /** Absent: files are never rewritten. */
+  readonly rewriteFile?: (path: string, edit: (bytes: Uint8Array) => Uint8Array) => Promise<void>;
+}
+
+/** The client ports of the process. Both methods return the failures to listen. */
+interface ClientPorts {
+  followSecurePorts(
+    configured: ServerLine,
+    own: ServerLine,
+    logged: ServerLine | undefined,
+  ): Error[];
+  moveTo(main: ClientAddress | null, extra: ClientAddress | null): Promise<Error[]>;
+}
 
 const RETRY_MS = 5_000;
 
@@ -54,7 +71,7 @@ export class LocalConfigUpdater {
   }
 
   /** `onMoved` is called if the peer addresses change. */
-  follow(membership: Membership | null, clients: ClientListener, onMoved: () => void): void {
+  follow(membership: Membership | null, clients: ClientPorts, onMoved: () => void): void {
     this.pending = this.pending.then(async () => {
       if (this.isClosed) return;
       if (membership !== null) {
@@ -159,7 +176,7 @@ export class LocalConfigUpdater {
   }
 
   /** True if every address is bound. */
-  private async listen(clients: ClientListener): Promise<boolean> {
+  private async listen(clients: ClientPorts): Promise<boolean> {
     const { logged, configured } = this;
     const own = this.ownIn(this.servers) ?? configured;
     const ports = own.addresses.map(({ quorumPort }) => quorumPort);

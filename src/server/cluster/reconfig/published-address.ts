@@ -1,5 +1,9 @@
 import { sameBytes } from '../../../common/base/bytes.ts';
 import { errorOf } from '../../../common/base/error-of.ts';
+import type { Clock } from '../../../common/io/clock.ts';
+import type { Disk } from '../../../common/io/disk.ts';
+import type { Logger } from '../../../common/io/logger.ts';
+import type { Network } from '../../../common/io/network.ts';
 import {
   hasWildcard,
   isWildcardHost,
@@ -7,11 +11,15 @@ import {
   type ServerAddress,
   type ServerLine,
 } from '../../../common/protocol/server-line.ts';
-import type { Platform } from '../../runtime/io.ts';
 import { writePublishedLine } from '../../storage/directory/published-line.ts';
 import type { PeerPoll, PeerPoller } from '../peer-poll.ts';
 
-type PublishedAddressIo = Pick<Platform, 'clock' | 'disk' | 'network' | 'logger'>;
+export interface PublishedAddressIo {
+  readonly clock: Clock;
+  readonly disk: Disk;
+  readonly network: Network;
+  readonly logger: Logger;
+}
 
 const NOT_LOCAL = new Set(['EADDRNOTAVAIL', 'ENOTFOUND']);
 const RETRY_MS = 5_000;

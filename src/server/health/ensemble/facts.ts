@@ -1,8 +1,7 @@
 import type { Peer } from '../../../common/io/network.ts';
 import type { QuorumSpec } from '../../../core/paxos/quorum.ts';
-import type { FollowerStatus } from '../../admin/status.ts';
 import { codesWhere } from '../reasons.ts';
-import type { HealthReport } from '../report.ts';
+import type { FollowerStatus, HealthReport } from '../report.ts';
 import type { Reason, ServiceState } from '../service-state.ts';
 
 /** What one server reports about itself. A field is undefined if no enabled word reports it. */

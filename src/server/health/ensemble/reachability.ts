@@ -1,6 +1,6 @@
 import { Quorums } from '../../../core/paxos/quorum.ts';
-import type { FollowerStatus } from '../../admin/status.ts';
 import { codesWhere } from '../reasons.ts';
+import type { FollowerStatus } from '../report.ts';
 import { type EnsemblePoll, hasAny, isActive, type PolledMember, REJECTED } from './facts.ts';
 import { rejectionsByVoters } from './rejections.ts';
 

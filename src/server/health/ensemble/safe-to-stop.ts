@@ -1,5 +1,5 @@
 import { type QuorumSpec, Quorums } from '../../../core/paxos/quorum.ts';
-import type { FollowerStatus } from '../../admin/status.ts';
+import type { FollowerStatus } from '../report.ts';
 import { hasReason, reasonText, type ServiceState } from '../service-state.ts';
 import { FULL_DISK } from './facts.ts';
 import { excessiveLag } from './lag-limits.ts';

@@ -10,6 +10,7 @@
 import type { Clock } from '../../../common/io/clock.ts';
 import type { Logger } from '../../../common/io/logger.ts';
 import { checksIn } from '../../../common/io/schedule.ts';
+import type { VoterDisks } from '../../cluster/leadership/disk-space.ts';
 import type { Condition } from '../../health/service-state.ts';
 import type { Replica } from '../../replica/replica.ts';
 import { slowDiskConditions } from './slow-disk.ts';
@@ -36,16 +37,6 @@ const LONG_STALL_WEIGHT = 10;
 const UNWRITTEN_SHARE_MAX = 0.5;
 /** A shorter write shows only that the followers were faster this time. */
 const SHORT_STALL_MS = 200;
-
-/** What a server knows of the voters' disks. */
-export interface VoterDisks {
-  /** No write can be decided without a voter whose disk is full. */
-  readonly isQuorumFull: boolean;
-  /** The other voters with a working disk can decide writes. False if that is unknown. */
-  readonly hasHealthyQuorum: boolean;
-  /** On the leader: a voter that has disk space and can be elected, or null. */
-  readonly successorWithSpace: number | null;
-}
 
 export interface DiskFaultPolicyOptions {
   readonly clock: Clock;

@@ -1,7 +1,7 @@
 import { hexOf } from '../../../common/base/bytes.ts';
 import { errorOf } from '../../../common/base/error-of.ts';
 import type { OperatorFields } from '../../admin/operator-actions.ts';
-import type { EnsembleConflict, LineageStatus } from '../../admin/status.ts';
+import type { LineageStatus } from '../../admin/status.ts';
 import { ArchiveCheck } from '../../archive/archive-check.ts';
 import { archiveRefusal } from '../../archive/compare.ts';
 import { compareWrites, rejoiningOf, selfIn, shownBy } from '../../cluster/lineage/comparison.ts';
@@ -13,7 +13,8 @@ import {
   planRecovery,
   type Survivor,
 } from '../../cluster/lineage/recovery-plan.ts';
-import { type SideMember, sideOf } from '../../cluster/lineage/sides.ts';
+import type { EnsembleConflict } from '../../cluster/lineage/service-plan.ts';
+import { KEEP_CHOICES, type SideMember, sideOf } from '../../cluster/lineage/sides.ts';
 import { answering, serverIdsOf } from '../../cluster/peer-poll.ts';
 import type { PeerAddress } from '../../cluster/transport/peers.ts';
 import { isRunningAt } from '../../cluster/transport/running-check.ts';
@@ -24,7 +25,7 @@ import { SetAsideDataMonitor } from '../../datadir/set-aside-monitor.ts';
 import type { Condition } from '../../health/service-state.ts';
 import type { Platform, StartupResults, TestSettings } from '../io.ts';
 import { CommandRefusedError, type OperatorTable } from './dispatcher.ts';
-import { KEEP_CHOICES, type OperatorStatus, type QuorumRecoveryReport } from './messages.ts';
+import type { OperatorStatus, QuorumRecoveryReport } from './messages.ts';
 import { CHANGED, resolve } from './resolve.ts';
 
 type LineageCommandsIo = Platform &
@@ -45,6 +46,8 @@ export class LineageCommands implements LineageStatus {
   readonly joinSettings: JoinSettings;
   private readonly config: ServerConfig;
   private readonly io: LineageCommandsIo;
+  /** It also has the archive's keys. */
+  private roleIo: LineageCommandsIo;
   private readonly isServing: () => boolean;
   private readonly archiveCheck: ArchiveCheck;
   private failure: string | null = null;
@@ -54,13 +57,15 @@ export class LineageCommands implements LineageStatus {
   constructor(config: ServerConfig, io: LineageCommandsIo, isServing: () => boolean) {
     this.config = config;
     this.io = io;
+    this.roleIo = io;
     this.isServing = isServing;
     this.joinSettings = joinSettingsOf(config);
     this.archiveCheck = new ArchiveCheck(config);
     this.setAsideWatch = new SetAsideDataMonitor(io, config);
   }
 
-  attach(next: LineageDriver | null): void {
+  attach(next: LineageDriver | null, roleIo: LineageCommandsIo = this.io): void {
+    this.roleIo = roleIo;
     // `recover` restarts the role, and the other survivors must still see that it has run.
     const { isRecovering = false, departure = null } = this.current ?? {};
     if (next !== null) next.isRecovering = isRecovering && departure === null;
@@ -154,7 +159,7 @@ export class LineageCommands implements LineageStatus {
     const { instance } = lineage.localHistory;
     if (instance === null) throw new CommandRefusedError(CHANGED);
     const acceptsLoss = request.acceptLoss === true;
-    const archive = await this.archiveCheck.report(lineage.io, instance, {
+    const archive = await this.archiveCheck.report(this.roleIo, instance, {
       isConfirmed: request.command === 'recover',
       acceptsLoss,
     });
@@ -195,7 +200,7 @@ export class LineageCommands implements LineageStatus {
     const { serverId } = lineage.summary;
     this.io.logger.warn({ from }, 'recovering from quorum loss with the data of this server');
     this.failure = null;
-    const change = (): Promise<void> => rescueInPlace(this.io, lineage.directories, serverId);
+    const change = (): Promise<void> => rescueInPlace(this.io, this.config, serverId);
     const restart = async (): Promise<void> => {
       if (lineage.localHistory.instance === null) throw new Error('the server is restarting');
       await lineage.localHistory.instance.startOver({ reason: 'quoll recover', change });

@@ -1,11 +1,11 @@
 import type { ServerLargeMessage, SessionList, Top } from '../../admin/activity/report.ts';
-import type { EnsembleConflict } from '../../admin/status.ts';
-import type { ArchiveComparison } from '../../archive/compare.ts';
+import type { ArchiveReport } from '../../archive/archive-check.ts';
 import type { Transferred } from '../../cluster/leadership/transfer.ts';
+import type { LeadingObserver } from '../../cluster/lineage/observer-check.ts';
 import type { RecoveryPlan } from '../../cluster/lineage/recovery-plan.ts';
 import type { Rejoining } from '../../cluster/lineage/rejoining.ts';
-import type { ComparedSide, ConflictSide } from '../../cluster/lineage/sides.ts';
-import type { ArchiveConfig } from '../../config/archive-location.ts';
+import type { EnsembleConflict } from '../../cluster/lineage/service-plan.ts';
+import type { ComparedSide, ConflictSide, Keep } from '../../cluster/lineage/sides.ts';
 import type { PolledMember } from '../../health/ensemble/facts.ts';
 import type { HealthReport } from '../../health/report.ts';
 
@@ -36,9 +36,6 @@ export interface RecoveryChoices {
   readonly acceptLoss?: boolean | undefined;
 }
 
-export const KEEP_CHOICES = ['old', 'new', 'this', 'other'] as const;
-export type Keep = (typeof KEEP_CHOICES)[number];
-
 /** As in an auth packet. */
 export interface OperatorCredential {
   readonly scheme: string;
@@ -60,24 +57,6 @@ export interface OperatorStatus {
   readonly setAside: readonly string[];
   /** Why the last `recover` has failed. */
   readonly failure: string | null;
-}
-
-/** Has what a command needs to restore the archive on this server. */
-export interface ArchiveReport extends Pick<ArchiveConfig, 'location' | 'keyFile'> {
-  /** Null while the archive is being read. */
-  readonly comparison: ArchiveComparison | null;
-  /** The progress of that reading. */
-  readonly listedNames: number;
-  readonly dataDir: string;
-  readonly dataLogDir: string;
-}
-
-/** A dynamic observer that has a client's write which the survivor lacks. */
-export interface LeadingObserver {
-  readonly serverId: number;
-  readonly address: string;
-  /** Of its last such write. */
-  readonly slot: number;
 }
 
 export interface QuorumRecoveryReport extends RecoveryPlan {

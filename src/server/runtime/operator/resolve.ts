@@ -1,14 +1,13 @@
 import { commandText } from '../../../common/base/command-text.ts';
 import type { OperatorFields } from '../../admin/operator-actions.ts';
-import type { EnsembleConflict } from '../../admin/status.ts';
 import { keepsOwnSide, rejoiningOf, runsOf, shownBy } from '../../cluster/lineage/comparison.ts';
 import { type LineageDriver, NO_ORDER } from '../../cluster/lineage/driver.ts';
 import { hasQuorum } from '../../cluster/lineage/relatives.ts';
-import type { Neighbor } from '../../cluster/lineage/service-plan.ts';
+import type { EnsembleConflict, Neighbor } from '../../cluster/lineage/service-plan.ts';
+import { KEEP_CHOICES, type Keep } from '../../cluster/lineage/sides.ts';
 import { isOfEnsemble, type LineageSummary } from '../../cluster/lineage/summary.ts';
 import { serverIdsOf } from '../../cluster/peer-poll.ts';
 import { CommandRefusedError } from './dispatcher.ts';
-import { KEEP_CHOICES, type Keep } from './messages.ts';
 
 export const CHANGED = 'the servers have changed since the comparison; run the command again';
 

@@ -6,7 +6,7 @@
 // So this file measures how long the server has been out of contact, and `liveness/leaderless.ts`
 // decides from that for each client when it must fail over. The time is counted in checks, so that
 // a stall of this process is not taken for a long election. The same checks enter and leave
-// read-only mode, drive the disk policy, and supply the facts from which `health` derives
+// read-only mode, drive the disk policy, and supply the facts from which `health/` derives
 // the service state.
 
 import type { Clock } from '../../../common/io/clock.ts';
@@ -16,14 +16,15 @@ import { startTask } from '../../../common/io/scheduler.ts';
 import type { Isolation } from '../../../core/liveness/leaderless.ts';
 import { compareBallots, sameBallot } from '../../../core/paxos/ballot.ts';
 import { isVoterIn } from '../../../core/paxos/configuration.ts';
-import type { ServerMode } from '../../admin/status.ts';
+import type { StartWaitState } from '../../cluster/start-wait.ts';
 import type { EnsembleConfig } from '../../config/server-config.ts';
+import type { ServerMode } from '../../health/report.ts';
 import { clientsOf, type ReplicationFacts, type ServiceState } from '../../health/service-state.ts';
 import type { DroppedClients } from '../../port/client-port.ts';
 import type { Replica } from '../../replica/replica.ts';
 import type { DiskFaultPolicy } from '../disk/policy.ts';
 import { LagMonitor } from './lag-monitor.ts';
-import type { Peering, StartWaitState } from './peering.ts';
+import type { Peering } from './peering.ts';
 
 /** As in ZooKeeper, a server looks for a leader for this long before it turns read-only. */
 const READ_ONLY_AFTER_MS = 2_000;

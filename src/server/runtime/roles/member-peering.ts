@@ -16,6 +16,7 @@ import type { LeaderTransfer } from '../../cluster/leadership/transfer.ts';
 import { ObserverMaster } from '../../cluster/observers/observers.ts';
 import { MembershipReconciler } from '../../cluster/reconfig/reconciler.ts';
 import { encodeServerLines } from '../../cluster/reconfig/server-lines.ts';
+import type { StartWaitState } from '../../cluster/start-wait.ts';
 import { type PeerAddress, PeerConnections } from '../../cluster/transport/peers.ts';
 import type { ServerConfig } from '../../config/server-config.ts';
 import type { Timeouts } from '../../config/timeouts.ts';
@@ -25,7 +26,7 @@ import type { Replica } from '../../replica/replica.ts';
 import { refusedByPeers } from './join-refusals.ts';
 import { KnownPeers, type MemberPeeringOptions } from './known-peers.ts';
 import { NoLeaderReporter } from './no-leader-reporter.ts';
-import type { Peering, StartWaitState } from './peering.ts';
+import type { Peering } from './peering.ts';
 import { SlownessMonitor } from './slowness.ts';
 import { UnsteadyFollowerDetector } from './unsteady-followers.ts';
 

@@ -35,6 +35,7 @@ import { LocalConfigUpdater } from '../../cluster/reconfig/local-config-updater.
 import { PublishedAddress } from '../../cluster/reconfig/published-address.ts';
 import type { ServerLines } from '../../cluster/reconfig/server-lines.ts';
 import type { StartOverRequest } from '../../cluster/start-over.ts';
+import { CONFLICTING } from '../../cluster/start-over.ts';
 import { NonMemberIdentities } from '../../cluster/transport/non-members.ts';
 import {
   bootstrapText,
@@ -48,7 +49,7 @@ import type { EnsembleConfig, GossipConfig } from '../../config/server-config.ts
 import type { Directories } from '../../datadir/offline.ts';
 import type { Recovered } from '../../datadir/recover.ts';
 import type { Restored } from '../../datadir/restore.ts';
-import { CONFLICTING, listSetAside, type SetAside, UNUSED } from '../../datadir/set-aside.ts';
+import { lineageDirectory, listSetAside, type SetAside, UNUSED } from '../../datadir/set-aside.ts';
 import type { Condition } from '../../health/service-state.ts';
 import { loadOrCreateIdentity } from '../../storage/directory/identity.ts';
 import { entryChecksums } from '../../storage/log/record.ts';
@@ -121,7 +122,7 @@ export class MemberRole extends ReplicatedRole implements ServerRole {
       this.published,
       () => this.peerNotes,
     );
-    this.lineage = new LineageDriver(this, io, place, settings);
+    this.lineage = new LineageDriver(this, io, lineageDirectory(io, place), settings);
     this.line = lineOf(config.servers, config.serverId);
     this.text = bootstrapText(config);
   }
@@ -320,7 +321,7 @@ export class MemberRole extends ReplicatedRole implements ServerRole {
   protected override async discover(clusterId: Uint8Array | null): Promise<BootstrapResult> {
     const { config, io, serverId } = this;
     io.logger.info({ server: serverId }, 'empty data directory: waiting for peers to bootstrap');
-    this.setAside = await listSetAside(io.disk, this.lineage.directories);
+    this.setAside = await listSetAside(io.disk, this.lineage.directory);
     serveProbes(this, clusterId, {
       onLeader: (hello) => this.bootstrapper?.noteMember(hello),
       configurationId: () => 0,
@@ -352,7 +353,7 @@ export class MemberRole extends ReplicatedRole implements ServerRole {
     const genesis = { serverId, bodyFor: (id: Uint8Array) => this.genesisBody(id, negotiation) };
     const { clusterId } = await createHistory(
       io,
-      this.lineage.directories,
+      this.lineage.directory,
       { kind: 'memory', state, ancestors },
       { replicaId, firstZxid: 0, genesis },
     );

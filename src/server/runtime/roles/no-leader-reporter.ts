@@ -1,12 +1,12 @@
 import { addressText } from '../../../common/base/format.ts';
 import { checksIn } from '../../../common/io/schedule.ts';
 import { isVoterIn } from '../../../core/paxos/configuration.ts';
+import type { StartWaitState } from '../../cluster/start-wait.ts';
 import type { PeerAddress } from '../../cluster/transport/peers.ts';
 import { type Diagnosis, diagnose } from '../../health/diagnosis.ts';
 import type { Condition } from '../../health/service-state.ts';
 import type { Replica } from '../../replica/replica.ts';
 import type { KnownPeers, MemberPeeringOptions } from './known-peers.ts';
-import type { StartWaitState } from './peering.ts';
 import { rejectedCredentials } from './rejected-credentials.ts';
 
 /** An election takes about a second. After this long without a leader, an operator must act. */

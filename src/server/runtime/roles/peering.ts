@@ -1,8 +1,10 @@
 import type { Anchor } from '../../../common/base/anchor.ts';
 import type { Membership } from '../../../core/state/membership.ts';
 import type { GossipAgent, GossipReader } from '../../cluster/gossip/agent.ts';
+import type { VoterDisks } from '../../cluster/leadership/disk-space.ts';
 import type { DataGuard } from '../../cluster/security/data-guard.ts';
 import type { StartOver } from '../../cluster/start-over.ts';
+import type { StartWaitState } from '../../cluster/start-wait.ts';
 import type { PeerAddress } from '../../cluster/transport/peers.ts';
 import type { ServerConfig } from '../../config/server-config.ts';
 import type { Condition } from '../../health/service-state.ts';
@@ -10,7 +12,6 @@ import type { PeerPort } from '../../replica/peer-port.ts';
 import type { Replica } from '../../replica/replica.ts';
 import type { Snapshotter } from '../../replica/snapshotter.ts';
 import type { Storage } from '../../storage/storage.ts';
-import type { VoterDisks } from '../disk/policy.ts';
 import type { Io } from '../io.ts';
 
 export interface PeeringOptions {
@@ -35,12 +36,6 @@ export interface PeeringOptions {
   readonly historyBytes: number;
   readonly snapshotter: Pick<Snapshotter, 'ensure' | 'precedence'>;
 }
-
-/**
- * Only the wait for silent peers keeps a starting member from having a leader: it hears one that it
- * may not follow yet, or reaches a quorum with which it may not elect one yet.
- */
-export type StartWaitState = 'hears-leader' | 'reaches-quorum';
 
 /**
  * The connections of one replica instance to its peers: what members and dynamic observers have in

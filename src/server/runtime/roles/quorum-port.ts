@@ -1,7 +1,7 @@
 import { sleep } from '../../../common/io/clock.ts';
-import type { ListenOptions } from '../../../common/io/network.ts';
 import { isLoopbackHost, type ServerAddress } from '../../../common/protocol/server-line.ts';
 import type { PeerListener } from '../../cluster/transport/listener.ts';
+import { quorumSockets } from '../../cluster/voters.ts';
 import type { EnsembleConfig } from '../../config/server-config.ts';
 import type { Platform } from '../io.ts';
 import { QuorumPortError } from '../system-errors.ts';
@@ -19,17 +19,6 @@ interface BindFailure {
   readonly addresses: readonly ServerAddress[];
   readonly errors: readonly Error[];
   readonly attempts: number;
-}
-
-export function quorumSockets(
-  { quorumListenOnAllIPs }: EnsembleConfig,
-  addresses: readonly ServerAddress[],
-): ListenOptions[] {
-  return addresses.map(({ host, quorumPort }) => ({
-    host: quorumListenOnAllIPs ? undefined : host,
-    port: quorumPort,
-    backlog: undefined,
-  }));
 }
 
 /** Whether all members listen only on loopback addresses. */

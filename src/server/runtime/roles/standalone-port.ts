@@ -9,6 +9,7 @@ import { Purpose } from '../../cluster/transport/hello.ts';
 import { PeerListener } from '../../cluster/transport/listener.ts';
 import { soleVoter } from '../../cluster/voters.ts';
 import type { ServerConfig } from '../../config/server-config.ts';
+import { lineageDirectory } from '../../datadir/set-aside.ts';
 import type { Platform, StartupResults, TestSettings } from '../io.ts';
 import { createPeerIo } from './peer-io.ts';
 
@@ -52,7 +53,7 @@ export async function openStandalonePort(
       ...withoutEnsemble,
     },
     io,
-    config,
+    lineageDirectory(io, config),
     settings,
   );
   io.peerSecurity?.start(

@@ -3,13 +3,9 @@ import type { Finding } from '../../../common/base/finding.ts';
 import type { Network } from '../../../common/io/network.ts';
 import type { TransportSecurity } from '../../../common/io/transport-security.ts';
 import { isWildcardHost } from '../../../common/protocol/server-line.ts';
+import { quorumSockets } from '../../cluster/voters.ts';
 import type { ServerConfig } from '../../config/server-config.ts';
-import {
-  type BindIo,
-  isWaitingForName,
-  quorumSockets,
-  waitToBindAgain,
-} from '../roles/quorum-port.ts';
+import { type BindIo, isWaitingForName, waitToBindAgain } from '../roles/quorum-port.ts';
 import { QuorumPortError } from '../system-errors.ts';
 
 /**

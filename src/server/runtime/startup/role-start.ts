@@ -197,7 +197,7 @@ export class RoleStart {
           joinSettings,
         );
         this.role = new StandaloneRole(io, port);
-        this.process.lineage.attach(port?.lineage ?? null);
+        this.process.lineage.attach(port?.lineage ?? null, io);
         if (offer !== null) await seedStandalone(config, io, this.role, offer, this.gate);
         return this.role;
       }
@@ -208,7 +208,7 @@ export class RoleStart {
         const member = await MemberRole.open(io, plan.ensemble, config, this.gate, joinSettings);
         this.role = member;
         member.reportTo(this.process.status);
-        this.process.lineage.attach(member.lineage);
+        this.process.lineage.attach(member.lineage, io);
         // It has waited for its own name to resolve, which may be the client address too.
         await this.process.listener.listen();
         this.process.listener.announce();

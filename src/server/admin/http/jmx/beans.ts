@@ -2,10 +2,11 @@
 import { bracketed } from '../../../../common/base/format.ts';
 import type { NamedServer } from '../../../../common/protocol/ensemble-text.ts';
 import type { ServerConfig } from '../../../config/server-config.ts';
+import type { ServerMode } from '../../../health/report.ts';
 import type { ServerContext } from '../../../port/context.ts';
 import { nodeCount, outstandingRequests } from '../../metrics/figures.ts';
 import type { ProcessStatus } from '../../process-status.ts';
-import { knownMode, type ServerMode } from '../../status.ts';
+import { knownMode } from '../../status.ts';
 
 export const DOMAIN = 'org.apache.ZooKeeperService';
 
