@@ -13,8 +13,8 @@ import { newDirectory, TestRun } from '../../../test/kit/running-server.test-hel
 import { escapePath } from '../../common/base/platform.test-helper.ts';
 import { connect } from '../../entry/client.ts';
 import { previewExport } from '../../server/datadir/zookeeper/export-preview.ts';
+import { TransactionLogBuilder } from '../../server/datadir/zookeeper/history.test-helper.ts';
 import { sample } from '../../server/datadir/zookeeper/reader.test-helper.ts';
-import { TransactionLogBuilder } from '../../server/datadir/zookeeper/testing/history.ts';
 import { writeFence } from '../../server/storage/directory/zookeeper-fence.ts';
 import { offlineIo } from '../data-files/offline.ts';
 import { runWithStdio } from '../stdio.test-helper.ts';

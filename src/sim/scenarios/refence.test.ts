@@ -4,7 +4,7 @@ import { exportZooKeeper } from '../../server/datadir/zookeeper/export.ts';
 import {
   TransactionLogBuilder,
   writeFiles,
-} from '../../server/datadir/zookeeper/testing/history.ts';
+} from '../../server/datadir/zookeeper/history.test-helper.ts';
 import { installExport } from '../../server/runtime/seed/install-export.ts';
 import { fencePath } from '../../server/storage/directory/zookeeper-fence.ts';
 import { CLIENT_PORT } from '../config.ts';

@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest';
 import { NodeSecrets } from '../../../common/io/node/crypto/secrets.ts';
 import { survey } from './export-survey.ts';
+import { TransactionLogBuilder } from './history.test-helper.ts';
 import { read } from './reader.test-helper.ts';
-import { TransactionLogBuilder } from './testing/history.ts';
 
 const LONG = 'x'.repeat(600_000);
 const ROOM = 65_536;
