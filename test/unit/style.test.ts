@@ -123,20 +123,25 @@ function longFunctions({ name, text }: Pick<Source, 'name' | 'text'>): string[] 
   return within(parseAst(text, { lang: name.endsWith('.tsx') ? 'tsx' : 'ts' }));
 }
 
-/** The import cycles among the files of a folder, type imports included. */
-function importCycles(folder: string): string[] {
-  const files = new Map(sources.filter((s) => s.folder === folder).map((s) => [s.name, s]));
+/**
+ * The import cycles among the parts of a folder, type imports included. `partOf` gives the part to
+ * which a file belongs.
+ */
+function importCycles(folder: string, partOf = (name: string): string => name): string[] {
+  const parts = new Map<string, Set<string>>();
+  for (const source of sources.filter(({ name }) => isIn(name, [folder]))) {
+    const part = partOf(source.name);
+    const targets = imports(source).map((target) => partOf(posix.join(source.name, '..', target)));
+    parts.set(part, new Set([...(parts.get(part) ?? []), ...targets.filter((to) => to !== part)]));
+  }
   const visited = new Set<string>();
-  const visit = (name: string, path: string[]): string[] => {
-    if (path.includes(name)) return [[...path.slice(path.indexOf(name)), name].join(' → ')];
-    const source = files.get(name);
-    if (source === undefined || visited.has(name)) return [];
-    visited.add(name);
-    return imports(source).flatMap((target) =>
-      visit(posix.join(name, '..', target), [...path, name]),
-    );
+  const visit = (part: string, path: string[]): string[] => {
+    if (path.includes(part)) return [[...path.slice(path.indexOf(part)), part].join(' → ')];
+    if (visited.has(part)) return [];
+    visited.add(part);
+    return [...(parts.get(part) ?? [])].flatMap((target) => visit(target, [...path, part]));
   };
-  return [...files.keys()].flatMap((name) => visit(name, []));
+  return [...parts.keys()].flatMap((part) => visit(part, []));
 }
 
 describe('style', () => {
@@ -183,6 +188,13 @@ describe('style', () => {
 
   it.each(LAYERS)('has no import cycle in %s', (folder) => {
     expect(importCycles(folder)).toEqual([]);
+  });
+
+  it.each(['server/cluster'])('has no loop among the folders of %s', (folder) => {
+    // A file beside the folders is a part of its own, and so is a test or a helper.
+    const partOf = (name: string): string =>
+      /\.test(-helper)?\.ts$/.test(name) ? name : name.split('/').slice(0, 3).join('/');
+    expect(importCycles(folder, partOf)).toEqual([]);
   });
 
   it('keeps node: modules at the edges', () => {

@@ -1,5 +1,6 @@
 import { expect, it } from 'vitest';
 import { SimClock } from '../../common/io/memory/clock.ts';
+import { LINEAGE } from './lineage/summary.ts';
 import { PeerPoll } from './peer-poll.ts';
 import { NamedNetwork } from './transport/named-network.test-helper.ts';
 import { peerTime } from './transport/peer-timeouts.test-helper.ts';
@@ -19,12 +20,12 @@ async function pollFor(seconds: number, kind: 'slow' | 'silent') {
   );
   const dialled: number[] = [];
   for (let second = 0; second < seconds; second++) {
-    peerPoll.poll('lineage', [PEER], 0, () => {});
+    peerPoll.poll(LINEAGE, [PEER], 0, () => {});
     clock.advance(1_000);
     if (network.reached.length > dialled.length) dialled.push(second);
     await new Promise(setImmediate);
   }
-  expect(peerPoll.read('lineage', [PEER])[0].state).toBe('silent');
+  expect(peerPoll.read(LINEAGE, [PEER])[0].state).toBe('silent');
   return dialled;
 }
 

@@ -2,33 +2,18 @@ import type { Reader } from '../../common/base/reader.ts';
 import type { Clock } from '../../common/io/clock.ts';
 import type { Peer } from '../../common/io/network.ts';
 import { startTask } from '../../common/io/scheduler.ts';
-import { decodeProbeReply, type ProbeReply } from './admission/probe.ts';
-import { decodeJoining, type FoundEnsemble } from './bootstrap/joining.ts';
-import { type BootstrapSummary, decodeSummary } from './bootstrap/summary.ts';
-import { type PeerHistory, requestEntries, takePeerHistory } from './catch-up/incoming-transfer.ts';
-import { type LineageSummary, takeSummary } from './lineage/summary.ts';
-import { FrameType } from './transport/frames.ts';
 import { type Hello, Purpose } from './transport/hello.ts';
 import type { PeerIo } from './transport/listener.ts';
-import { PeerRpcClient } from './transport/peer-rpc-client.ts';
+import { PeerRpcClient, type RpcRequest } from './transport/peer-rpc-client.ts';
 import type { PeerAddress } from './transport/peers.ts';
 import { PURPOSES } from './transport/purposes.ts';
 
-/** Version 0.10.0 asks and answers these questions too, so their formats must stay compatible. */
-interface Replies {
-  readonly bootstrap: BootstrapSummary;
-  readonly joining: FoundEnsemble;
-  readonly probe: ProbeReply;
-  readonly lineage: LineageSummary;
+/** A question that is polled. The last release asks and answers it too, so keep its format. */
+export interface Topic<T> {
+  readonly name: 'bootstrap' | 'joining' | 'probe' | 'lineage';
+  readonly decode: (payload: Reader) => T;
 }
-type Topic = keyof Replies;
 
-const DECODERS: { readonly [T in Topic]: (payload: Reader) => Replies[T] } = {
-  bootstrap: decodeSummary,
-  joining: decodeJoining,
-  probe: decodeProbeReply,
-  lineage: takeSummary,
-};
 /** Callers announce addresses, so their number has no other bound. */
 const ROWS_MAX = 4_096;
 
@@ -95,7 +80,7 @@ export class PeerPoll {
     this.rpcClient = new PeerRpcClient(self.peerIo, clock);
   }
 
-  read<T extends Topic>(topic: T, peers: readonly PeerAddress[]): PollResult<Replies[T]>[] {
+  read<T>(topic: Topic<T>, peers: readonly PeerAddress[]): PollResult<T>[] {
     const nowMs = this.self.peerIo.nowMs();
     return targetsOf(peers).map((target) => {
       const { state, hasReacted, refusal, lastReply, tookMs } = this.row(topic, target);
@@ -110,11 +95,11 @@ export class PeerPoll {
    * slow down all others, until even those of the members' own connections time out. It stops
    * counting in time for the next reply to arrive while the previous one is still valid.
    */
-  poll<T extends Topic>(
-    topic: T,
+  poll<T>(
+    topic: Topic<T>,
     peers: readonly PeerAddress[],
     intervalMs: number,
-    onAnswer: (reply: Replies[T] | null) => void,
+    onAnswer: (reply: T | null) => void,
     hello: Partial<Hello> = {},
   ): void {
     const { nowMs, timeouts } = this.self.peerIo;
@@ -128,11 +113,11 @@ export class PeerPoll {
   }
 
   /** Asks at all addresses now. A server that has replied at one is not awaited at its others. */
-  async ask<T extends Topic>(
-    topic: T,
+  async ask<T>(
+    topic: Topic<T>,
     peers: readonly PeerAddress[],
     hello: Partial<Hello> = {},
-  ): Promise<PollResult<Replies[T]>[]> {
+  ): Promise<PollResult<T>[]> {
     const askPeer = (peer: PeerAddress): Promise<unknown> =>
       new Promise((resolve) => {
         const asked = targetsOf([peer]).map(async (target) => {
@@ -144,32 +129,15 @@ export class PeerPoll {
     return this.read(topic, peers);
   }
 
-  /** The replicas that run under a server id now. Only a leader passes its `clusterId`. */
-  async probe(
-    serverId: number,
-    addresses: readonly Peer[],
-    clusterId: Uint8Array | null = null,
-  ): Promise<ProbeReply[]> {
-    const asked = addresses.map((one) =>
-      this.askAt('probe', { serverId, address: one }, { clusterId }),
-    );
-    return (await Promise.all(asked)).filter((reply) => reply !== null);
-  }
-
-  /** What is decided at an address, with an anchor at or before `slot`; null if it names none. */
-  async historyAt(
+  /** Asks a question whose answer is not kept. Null unless the address has replied. */
+  async askOnce<T>(
     target: Target,
-    clusterId: Uint8Array,
-    slot: number,
-  ): Promise<PeerHistory | null> {
+    fields: Pick<Hello, 'purpose' | 'clusterId'>,
+    question: Omit<RpcRequest<T>, 'hello'>,
+  ): Promise<T | null> {
     if (this.isStopped) return null;
-    const answer = await this.rpcClient.ask(target.address, {
-      hello: this.hello(target, { purpose: Purpose.fetch, clusterId }),
-      request: (frames) => requestEntries(frames, slot + 1),
-      replyType: FrameType.entries,
-      decode: takePeerHistory,
-      isLong: true,
-    });
+    const hello = this.hello(target, fields);
+    const answer = await this.rpcClient.ask(target.address, { ...question, hello });
     return answer.kind === 'reply' ? answer.reply : null;
   }
 
@@ -187,22 +155,22 @@ export class PeerPoll {
   }
 
   /** Null unless the address has replied. */
-  private async askAt<T extends Topic>(
-    topic: T,
+  async askAt<T>(
+    topic: Topic<T>,
     target: Target,
     fields: Partial<Hello>,
-    onLate: (reply: Replies[T]) => void = () => {},
-  ): Promise<Replies[T] | null> {
+    onLate: (reply: T) => void = () => {},
+  ): Promise<T | null> {
     if (this.isStopped) return null;
     const { peerIo } = this.self;
-    const hello = this.hello(target, { purpose: Purpose[topic], ...fields });
+    const hello = this.hello(target, { purpose: Purpose[topic.name], ...fields });
     const row = this.row(topic, target);
     const number = ++row.asked;
     const askedMs = peerIo.nowMs();
     row.askedMs = askedMs;
     row.inFlight++;
     const { lateReplies } = row;
-    const onLateReply = (reply: Replies[T]): void => {
+    const onLateReply = (reply: T): void => {
       row.noteReply(reply, peerIo.nowMs());
       row.lateReplies++;
       onLate(reply);
@@ -211,13 +179,13 @@ export class PeerPoll {
       row.handshakes += isRunning ? 1 : -1;
     };
     const question = {
-      ...PURPOSES[topic],
+      ...PURPOSES[topic.name],
       hello,
-      decode: DECODERS[topic],
+      decode: topic.decode,
       onLateReply,
       onHandshake,
     };
-    const answer = await this.rpcClient.ask<Replies[T]>(target.address, question);
+    const answer = await this.rpcClient.ask<T>(target.address, question);
     row.inFlight--;
     row.hasReacted ||= answer.kind !== 'silent' || !answer.isUnanswered;
     // A peer that has meanwhile answered an earlier question is slow, not silent.
@@ -248,17 +216,17 @@ export class PeerPoll {
     };
   }
 
-  private row<T extends Topic>(topic: T, { serverId, address }: Target): Row<Replies[T]> {
-    const key = `${topic} ${serverId} ${address.host} ${address.port}`;
+  private row<T>(topic: Topic<T>, { serverId, address }: Target): Row<T> {
+    const key = `${topic.name} ${serverId} ${address.host} ${address.port}`;
     if (!this.rows.has(key)) {
       if (this.rows.size >= ROWS_MAX) this.rows.clear();
       this.rows.set(key, new Row());
     }
-    return this.rows.get(key) as Row<Replies[T]>;
+    return this.rows.get(key) as Row<T>;
   }
 }
 
-type Target = Pick<PollResult<unknown>, 'serverId' | 'address'>;
+export type Target = Pick<PollResult<unknown>, 'serverId' | 'address'>;
 
 function targetsOf(peers: readonly PeerAddress[]): Target[] {
   return peers.flatMap(({ serverId, addresses }) =>

@@ -21,7 +21,7 @@ import type { StartOverRequest } from '../../server/cluster/start-over.ts';
 import type { Hello } from '../../server/cluster/transport/hello.ts';
 import type { RpcRequest, RpcResult } from '../../server/cluster/transport/peer-rpc-client.ts';
 import { peerTime } from '../../server/cluster/transport/peer-timeouts.test-helper.ts';
-import { listSetAside } from '../../server/datadir/set-aside.ts';
+import { lineageDirectory, listSetAside } from '../../server/datadir/set-aside.ts';
 import type { Io } from '../../server/runtime/io.ts';
 
 const DIRECTORIES = { dataDir: '/data', dataLogDir: '/data' };
@@ -85,7 +85,7 @@ export class LineageServer {
     if (this.hasData) await writeAncestors(io, '/data', ensemble.ancestors);
     const self = this.self();
     const settings = { isStandalone: false, autoReplace: true, appliesLines: true };
-    const lineage = new LineageDriver(self, io, DIRECTORIES, settings);
+    const lineage = new LineageDriver(self, io, lineageDirectory(io, DIRECTORIES), settings);
     await lineage.load();
     this.lineage = lineage;
     if (!this.hasData) return;

@@ -1,6 +1,6 @@
 import type { Peer } from '../../../common/io/network.ts';
-import { parseAddress } from '../../cluster/gossip/address.ts';
-import { originOf } from '../../cluster/observers/origin.ts';
+import { parseAddress } from '../../cluster/transport/address.ts';
+import { originOf } from '../../cluster/transport/origin.ts';
 import type { RpcResult } from '../../cluster/transport/peer-rpc-client.ts';
 import { type GossipSource, gossipMembers } from '../gossip-status.ts';
 import type { Coverage } from './report.ts';

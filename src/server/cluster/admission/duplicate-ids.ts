@@ -4,6 +4,7 @@ import type { PeerPoll } from '../peer-poll.ts';
 import type { Connections, Welcome } from '../transport/gate.ts';
 import type { MemberGreeting } from '../transport/hello.ts';
 import type { PeerAddressBook } from './address-book.ts';
+import { probeAt } from './probe.ts';
 
 export const DUPLICATE_ID =
   'duplicate server id: another process runs under this id; stop the copy, or correct its myid';
@@ -126,7 +127,7 @@ export class DuplicateIdDetector {
     const nowMs = clock.monotonicMs();
     if (nowMs - (this.probedMs.get(id) ?? Number.NEGATIVE_INFINITY) < PROBE_INTERVAL_MS) return;
     this.probedMs.set(id, nowMs);
-    void peerPoll.probe(id, addressBook.configured(id)).then((replies) => {
+    void probeAt(peerPoll, id, addressBook.configured(id)).then((replies) => {
       const found = replies.filter((reply) => sameBytes(reply.identity, hello.identity));
       const process = found.find((reply) => isSameProcess(reply, hello)) ?? found[0];
       if (this.isStopped || process === undefined || !this.verify(id, process)) return;

@@ -12,7 +12,6 @@ import type { Membership } from '../../../core/state/membership.ts';
 import type { EnsembleConfig, ServerConfig } from '../../config/server-config.ts';
 import type { Replica } from '../../replica/replica.ts';
 import type { Storage } from '../../storage/storage.ts';
-import type { PeerHistory } from '../catch-up/incoming-transfer.ts';
 import type { Candidacy } from '../leadership/candidacy.ts';
 import type { PeerPoll } from '../peer-poll.ts';
 import type { DataGuard } from '../security/data-guard.ts';
@@ -28,8 +27,10 @@ import { sameAddress } from './addresses.ts';
 import { PeerAdmission } from './admission.ts';
 import { DUPLICATE_ID } from './duplicate-ids.ts';
 import { type ElectionPlan, isBarred, planElection, votersToAsk } from './election-plan.ts';
-import { anchorUpTo, contradicts, type HistoryOptions } from './history.ts';
+import type { PeerHistory } from './history.ts';
+import { anchorUpTo, contradicts, type HistoryOptions, historyAt } from './history.ts';
 import type { PeerNotesStore } from './peer-notes-store.ts';
+import { PROBE } from './probe.ts';
 import type { StartupWatermarks } from './startup-watermarks.ts';
 import type { AdmissionStatus } from './status.ts';
 
@@ -252,7 +253,8 @@ export class MemberAdmission {
     const { role, storage } = this.options;
     const { history } = this.running;
     const { storedSlot } = history.paxos.status;
-    const theirs = await role.peerPoll.historyAt(
+    const theirs = await historyAt(
+      role.peerPoll,
       { serverId, address },
       storage.identity.clusterId,
       storedSlot,
@@ -296,8 +298,8 @@ export class MemberAdmission {
     );
     const hasQuorum = this.election?.awaited === null;
     const intervalMs = hasQuorum ? PROBE_INTERVAL_AFTER_QUORUM_MS : PROBE_INTERVAL_MS;
-    peerPoll.poll('probe', peers, intervalMs, () => this.tick());
-    this.election = planElection(facts, peerPoll.read('probe', peers), this.election);
+    peerPoll.poll(PROBE, peers, intervalMs, () => this.tick());
+    this.election = planElection(facts, peerPoll.read(PROBE, peers), this.election);
     if (this.ignoresLeaders && this.election.unheard.length === 0 && !this.gate.isCheckingClaim) {
       this.ignoresLeaders = false;
       replica.paxos.setIgnoresLeaders(false);

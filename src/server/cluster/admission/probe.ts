@@ -2,6 +2,7 @@ import type { Reader } from '../../../common/base/reader.ts';
 import type { Peer } from '../../../common/io/network.ts';
 import { LEVEL_SUPPORTED } from '../../../core/state/ensemble.ts';
 import { decodeId } from '../../../core/state/membership.ts';
+import type { PeerPoll, Topic } from '../peer-poll.ts';
 import { FrameType } from '../transport/frames.ts';
 import { type Hello, Purpose } from '../transport/hello.ts';
 import type { PeerEndpoint } from '../transport/listener.ts';
@@ -58,4 +59,17 @@ export function decodeProbeReply(reader: Reader): ProbeReply {
     configurationId: reader.f64(),
     used: takeUsed(reader),
   };
+}
+
+export const PROBE: Topic<ProbeReply> = { name: 'probe', decode: decodeProbeReply };
+
+/** The replicas that run under a server id now. Only a leader passes its `clusterId`. */
+export async function probeAt(
+  poll: PeerPoll,
+  serverId: number,
+  addresses: readonly Peer[],
+  clusterId: Uint8Array | null = null,
+): Promise<ProbeReply[]> {
+  const asked = addresses.map((address) => poll.askAt(PROBE, { serverId, address }, { clusterId }));
+  return (await Promise.all(asked)).filter((reply) => reply !== null);
 }

@@ -6,6 +6,7 @@ import { SCHEDULE } from '../../../common/io/schedule.ts';
 import { startTask } from '../../../common/io/scheduler.ts';
 import { SERVERS_MAX } from '../../../common/protocol/server-id.ts';
 import { announcedBy } from '../admission/addresses.ts';
+import { LINEAGE } from '../lineage/summary.ts';
 import { latest, type PeerPoll, type PollResult } from '../peer-poll.ts';
 import { type Hello, Purpose } from '../transport/hello.ts';
 import { NOT_READY, type PeerIo, type PeerListener } from '../transport/listener.ts';
@@ -25,7 +26,7 @@ import {
   planJoin,
   unheard,
 } from './plan.ts';
-import { type BootstrapSummary, serveBootstrap } from './summary.ts';
+import { BOOTSTRAP, type BootstrapSummary, serveBootstrap } from './summary.ts';
 import { sameBootstrapText } from './texts.ts';
 
 const ASK_EVERY_MS = SCHEDULE.bootstrap.periodMs;
@@ -126,8 +127,8 @@ export class EnsembleBootstrap {
   async addressesOf({ from }: JoinDecision): Promise<string[]> {
     const { peerPoll } = this.options;
     const peers = this.peers().filter(({ serverId }) => serverId === from);
-    if (this.unlisted.has(from)) await peerPoll.ask('lineage', peers);
-    const summary = latest(peerPoll.read('lineage', peers))[0]?.reply;
+    if (this.unlisted.has(from)) await peerPoll.ask(LINEAGE, peers);
+    const summary = latest(peerPoll.read(LINEAGE, peers))[0]?.reply;
     if (!summary?.details.isAtHome) return [];
     const { current, former } = summary.details.used;
     // It records the addresses of new server lines only once it has a leader.
@@ -162,14 +163,14 @@ export class EnsembleBootstrap {
   }
 
   private summaries(): PollResult<BootstrapSummary>[] {
-    return this.options.peerPoll.read('bootstrap', this.peers());
+    return this.options.peerPoll.read(BOOTSTRAP, this.peers());
   }
 
   private ask(): void {
     if (this.isOver) return;
     const { peerPoll, line } = this.options;
     if (++this.rounds % LOG_EVERY_ROUNDS === 0) this.logMissingPeers();
-    peerPoll.poll('bootstrap', this.peers(), 0, () => this.decide(), { line });
+    peerPoll.poll(BOOTSTRAP, this.peers(), 0, () => this.decide(), { line });
     this.decide();
   }
 
@@ -180,13 +181,13 @@ export class EnsembleBootstrap {
     const summaries = this.summaries();
     if (summaries.some(({ reply }) => reply?.ensemble)) {
       this.ensembleSeenMs ??= nowMs;
-      options.peerPoll.poll('lineage', options.others, ASK_EVERY_MS, () => this.decide());
+      options.peerPoll.poll(LINEAGE, options.others, ASK_EVERY_MS, () => this.decide());
     }
     const facts = {
       ...options,
       commitment,
       askedBy,
-      lineages: options.peerPoll.read('lineage', options.others),
+      lineages: options.peerPoll.read(LINEAGE, options.others),
       timeouts: options.io.timeouts.configured,
       waitedMs: nowMs - this.startedMs,
       contactAgeMs: nowMs - this.contactedMs,

@@ -3,6 +3,7 @@ import type { Peer } from '../../../common/io/network.ts';
 import type { PeerPoll } from '../peer-poll.ts';
 import { ANY_SERVER } from '../transport/hello.ts';
 import type { FoundEnsemble } from './joining.ts';
+import { JOINING } from './joining.ts';
 
 const LOG_EVERY_ROUNDS = 4;
 const NOT_FOUND =
@@ -19,7 +20,7 @@ export function findEnsemble(
   let logged = '';
   const logReasons = (): void => {
     const reasons = peerPoll
-      .read('joining', peers)
+      .read(JOINING, peers)
       .map(({ address, state, refusal }) => [
         `${address.host}:${address.port}`,
         state === 'refused' ? refusal : 'does not answer',
@@ -30,7 +31,7 @@ export function findEnsemble(
   return new Promise((resolve) => {
     const ask = (): void => {
       if (++rounds % LOG_EVERY_ROUNDS === 0) logReasons();
-      peerPoll.poll('joining', peers, 0, (found) => {
+      peerPoll.poll(JOINING, peers, 0, (found) => {
         if (found === null) return;
         stop();
         resolve(found);

@@ -2,6 +2,7 @@ import { DecodeError, type Reader } from '../../../common/base/reader.ts';
 import type { Writer } from '../../../common/base/writer.ts';
 import { type NamedServer, parseEnsemble } from '../../../common/protocol/ensemble-text.ts';
 import { ID_BYTES } from '../../../core/state/membership.ts';
+import type { Topic } from '../peer-poll.ts';
 import { FrameType } from '../transport/frames.ts';
 import { Purpose } from '../transport/hello.ts';
 import type { PeerListener } from '../transport/listener.ts';
@@ -55,3 +56,5 @@ function serversIn(membershipText: string): readonly NamedServer[] {
   if ('key' in parsed) throw new DecodeError(`${parsed.key} ${parsed.message}`);
   return parsed.servers;
 }
+
+export const JOINING: Topic<FoundEnsemble> = { name: 'joining', decode: decodeJoining };

@@ -6,6 +6,7 @@ import {
   encodeConfiguration,
 } from '../../../core/paxos/configuration.ts';
 import { decodeId } from '../../../core/state/membership.ts';
+import type { Topic } from '../peer-poll.ts';
 import { putList, takeList } from '../transport/fields.ts';
 import { FrameType } from '../transport/frames.ts';
 import { type Hello, Purpose } from '../transport/hello.ts';
@@ -159,3 +160,5 @@ export function decodeSummary(reader: Reader): BootstrapSummary {
     ensemble: { clusterId, creatorId, members, genesis, configuration, handoff },
   };
 }
+
+export const BOOTSTRAP: Topic<BootstrapSummary> = { name: 'bootstrap', decode: decodeSummary };

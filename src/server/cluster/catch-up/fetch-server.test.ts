@@ -8,11 +8,11 @@ import type { BallotRange } from '../../../core/paxos/ballot-ranges.ts';
 import { testCrc } from '../../../core/paxos/chain.test-helper.ts';
 import { type Entry, EntryKind } from '../../../core/paxos/entry.ts';
 import { recordBytesOf } from '../../storage/log/log-size.ts';
+import { takePeerHistory } from '../admission/history.ts';
 import { type FrameHandler, type FrameStream, FrameType } from '../transport/frames.ts';
 import type { Greeting } from '../transport/hello.ts';
 import type { Acceptance, PeerListener } from '../transport/listener.ts';
 import { type FetchSource, serveFetches } from './fetch-server.ts';
-import { takePeerHistory } from './incoming-transfer.ts';
 
 const HASH = new Uint8Array(32);
 

@@ -9,11 +9,11 @@ import { recordBytesOf } from '../../storage/log/log-size.ts';
 import type { SnapshotHandle } from '../../storage/types.ts';
 import type { PeerNotesStore } from '../admission/peer-notes-store.ts';
 import { takeAddresses } from '../admission/used-addresses.ts';
-import { isDynamicObserver } from '../observers/origin.ts';
 import { putAnchor, putBallotRanges } from '../transport/fields.ts';
 import { type FrameHandler, type FrameStream, FrameType } from '../transport/frames.ts';
 import { type Greeting, Purpose } from '../transport/hello.ts';
 import type { PeerListener } from '../transport/listener.ts';
+import { isDynamicObserver } from '../transport/origin.ts';
 import type { LogPinSource } from './log-pin-server.ts';
 
 const CHUNK_BYTES = 262_144;

@@ -8,9 +8,8 @@ import { startTask } from '../../../common/io/scheduler.ts';
 import type { BallotRange } from '../../../core/paxos/ballot-ranges.ts';
 import { takeEntries } from '../../../core/paxos/codec.ts';
 import type { Unchained } from '../../../core/paxos/entry.ts';
-import { putAddresses } from '../admission/used-addresses.ts';
+import { historyAfter, type PeerHistory, requestEntries } from '../admission/history.ts';
 import { dial } from '../transport/dial.ts';
-import { takeAnchor, takeBallotRanges } from '../transport/fields.ts';
 import { type FrameHandler, type FrameStream, FrameType } from '../transport/frames.ts';
 import { type Hello, Purpose } from '../transport/hello.ts';
 import type { PeerIo } from '../transport/listener.ts';
@@ -38,14 +37,6 @@ export interface FetchTarget {
     announced: Anchor & { zxid: number; bytes: number },
     ballots: readonly BallotRange[],
   ): Promise<SnapshotSink | null>;
-}
-
-/** What a peer has decided, as far as it says. */
-export interface PeerHistory {
-  readonly anchor: Anchor | null;
-  readonly ballots: readonly BallotRange[];
-  /** The first entry of the anchor's leader, for a receiver that has trimmed the anchor's slot. */
-  readonly opening: Anchor | null;
 }
 
 export interface TransferOptions {
@@ -77,30 +68,6 @@ export interface TransferEvents {
   readonly makeRoom: () => boolean;
   readonly onInstalled: () => void;
   readonly onEnd: () => void;
-}
-
-export function requestEntries(
-  frames: FrameStream,
-  fromSlot: number,
-  addresses?: readonly string[],
-): void {
-  const writer = frames.begin(FrameType.fetch);
-  writer.f64(fromSlot);
-  if (addresses !== undefined) putAddresses(writer, addresses);
-  frames.end();
-}
-
-/** Reads an `entries` frame for its comparison alone. */
-export function takePeerHistory(payload: Reader): PeerHistory {
-  const anchor = takeAnchor(payload);
-  payload.skip(HASH_BYTES);
-  takeEntries(payload);
-  return historyAfter(anchor, payload);
-}
-
-function historyAfter(anchor: Anchor | null, trailer: Reader): PeerHistory {
-  const ballots = takeBallotRanges(trailer);
-  return { anchor, ballots, opening: trailer.remaining > 0 ? takeAnchor(trailer) : null };
 }
 
 /** One attempt to fetch entries or a snapshot from one peer. */

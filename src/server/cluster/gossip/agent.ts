@@ -27,9 +27,9 @@ import { chainHash } from '../../storage/log/record.ts';
 import type { Storage } from '../../storage/storage.ts';
 import type { DataGuard } from '../security/data-guard.ts';
 import type { PeerSecurity } from '../security/peer-security.ts';
+import { parseAddress } from '../transport/address.ts';
 import type { KeyFile } from '../transport/key-file.ts';
 import { PeerTimeouts } from '../transport/peer-timeouts.ts';
-import { parseAddress } from './address.ts';
 import { type DriverOptions, GossipDriver, type Incarnations } from './driver.ts';
 import {
   advertised,

@@ -6,9 +6,9 @@ import { startTask } from '../../../common/io/scheduler.ts';
 import type { Secrets } from '../../../common/io/secrets.ts';
 import type { Frame } from '../../../core/gossip/codec.ts';
 import type { GossipMessage } from '../../../core/gossip/messages.ts';
+import { parseAddress } from '../transport/address.ts';
 import { type FrameHandler, FrameStream, FrameType } from '../transport/frames.ts';
 import type { PeerIo } from '../transport/listener.ts';
-import { parseAddress } from './address.ts';
 import type { GossipFrameCodec } from './frames.ts';
 import { associatedDataOf, CHALLENGE_BYTES, OutStream } from './out-stream.ts';
 

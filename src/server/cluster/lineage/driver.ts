@@ -44,7 +44,13 @@ import {
   type StepFacts,
   stepLineage,
 } from './step.ts';
-import { isOfEnsemble, type LineageSummary, type LiveStatus, putSummary } from './summary.ts';
+import {
+  isOfEnsemble,
+  LINEAGE,
+  type LineageSummary,
+  type LiveStatus,
+  putSummary,
+} from './summary.ts';
 
 export interface LineageIo {
   readonly clock: Clock;
@@ -227,7 +233,7 @@ export class LineageDriver {
   }
 
   private get listedPolls(): PollResult<LineageSummary>[] {
-    return this.self.peerPoll.read('lineage', this.neighbors.peers());
+    return this.self.peerPoll.read(LINEAGE, this.neighbors.peers());
   }
 
   /** True for an ancestor or a sibling. */
@@ -442,7 +448,7 @@ export class LineageDriver {
     // A server can restart on a clone's volume between two rounds.
     const isSettled = (peer: PeerAddress): boolean =>
       !!localHistory.instance?.peering?.isMember(peer.serverId) &&
-      this.self.peerPoll.read('lineage', [peer]).some(isLed);
+      this.self.peerPoll.read(LINEAGE, [peer]).some(isLed);
     return neighbors.peers().filter((peer) => !isSettled(peer));
   }
 }

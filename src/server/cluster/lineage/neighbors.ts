@@ -7,7 +7,7 @@ import { type Hello, Purpose } from '../transport/hello.ts';
 import type { PeerAddress } from '../transport/peers.ts';
 import { type OwnVolume, type Relation, relationOf } from './relatives.ts';
 import type { Neighbor, ServiceHold } from './service-plan.ts';
-import { isOfEnsemble, type LineageSummary } from './summary.ts';
+import { isOfEnsemble, LINEAGE, type LineageSummary } from './summary.ts';
 
 const CALLERS_MAX = 16;
 const TELL_EVERY_MS = 100;
@@ -74,16 +74,16 @@ export class NeighborPoller {
   async ask(peers: readonly PeerAddress[]): Promise<void> {
     const { peerPoll } = this.options;
     await Promise.all([
-      peerPoll.ask('lineage', peers, this.hello(true)),
-      peerPoll.ask('lineage', this.unlisted(), this.hello(false)),
+      peerPoll.ask(LINEAGE, peers, this.hello(true)),
+      peerPoll.ask(LINEAGE, this.unlisted(), this.hello(false)),
     ]);
   }
 
   /** The same without waiting, and only where no question is in flight. */
   poll(peers: readonly PeerAddress[], onAnswer: () => void, purpose?: number): void {
     const { peerPoll } = this.options;
-    peerPoll.poll('lineage', peers, 0, onAnswer, this.hello(true, purpose));
-    peerPoll.poll('lineage', this.unlisted(), 0, onAnswer, this.hello(false));
+    peerPoll.poll(LINEAGE, peers, 0, onAnswer, this.hello(true, purpose));
+    peerPoll.poll(LINEAGE, this.unlisted(), 0, onAnswer, this.hello(false));
   }
 
   /** Has a server fetch this one's summary. False if its answers do not show the effect in time. */
@@ -93,7 +93,7 @@ export class NeighborPoller {
     const untilMs = clock.monotonicMs() + TELL_MS_MAX;
     while (!peerPoll.isStopped && clock.monotonicMs() < untilMs) {
       const hello = this.hello(one.isListed, Purpose.lineageNews);
-      const [answer] = answering(await peerPoll.ask('lineage', [peer], hello));
+      const [answer] = answering(await peerPoll.ask(LINEAGE, [peer], hello));
       if (answer !== undefined && hasActed(answer.reply)) return true;
       await sleep(clock, TELL_EVERY_MS);
     }
@@ -112,7 +112,7 @@ export class NeighborPoller {
     }
     const recent = [...this.callers.values()].filter((one) => nowMs - one.calledMs < summaryAgeMs);
     const at = (peer: PeerAddress | Caller): Neighbor[] =>
-      peerPoll.read('lineage', [peer]).flatMap(({ reply, ...one }) => {
+      peerPoll.read(LINEAGE, [peer]).flatMap(({ reply, ...one }) => {
         if (reply === null) return [];
         const text = `${one.address.host}:${one.address.port}`;
         const key = `${text} ${reply.clusterId}`;

@@ -9,6 +9,7 @@ import {
   takeUsed,
   type UsedAddresses,
 } from '../admission/used-addresses.ts';
+import type { Topic } from '../peer-poll.ts';
 import { putList, takeList } from '../transport/fields.ts';
 import {
   type Ancestor,
@@ -174,3 +175,5 @@ function takeLive(reader: Reader): LiveStatus {
     releases: takeList(reader, () => reader.i32()),
   };
 }
+
+export const LINEAGE: Topic<LineageSummary> = { name: 'lineage', decode: takeSummary };

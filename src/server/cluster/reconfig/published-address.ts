@@ -12,6 +12,7 @@ import {
   type ServerLine,
 } from '../../../common/protocol/server-line.ts';
 import { writePublishedLine } from '../../storage/directory/published-line.ts';
+import { probeAt } from '../admission/probe.ts';
 import type { PeerPoll, PeerPoller } from '../peer-poll.ts';
 
 export interface PublishedAddressIo {
@@ -114,7 +115,7 @@ export class PublishedAddress {
   private async leadsHere({ addresses }: ServerLine): Promise<boolean> {
     const { serverId, identity, peerPoll } = this.self;
     const peers = addresses.map(({ host, quorumPort: port }) => ({ host, port }));
-    const replies = await peerPoll.probe(serverId, peers);
+    const replies = await probeAt(peerPoll, serverId, peers);
     return replies.some((reply) => sameBytes(reply.identity, identity));
   }
 

@@ -2,6 +2,7 @@ import { type PeriodicTask, schedulerOf } from '../../../common/io/scheduler.ts'
 import type { Membership } from '../../../core/state/membership.ts';
 import type { Replica } from '../../replica/replica.ts';
 import type { SendProbe } from '../admission/probe.ts';
+import { probeAt } from '../admission/probe.ts';
 import type { PeerPoll, PeerPoller } from '../peer-poll.ts';
 import type { Hello } from '../transport/hello.ts';
 import type { PeerAddress } from '../transport/peers.ts';
@@ -52,7 +53,7 @@ export class MembershipReconciler {
   constructor(options: MembershipReconcilerOptions) {
     const { clock } = options.replica;
     this.options = options;
-    const probe: SendProbe = (id, at) => options.self.peerPoll.probe(id, at, options.clusterId);
+    const probe: SendProbe = (id, at) => probeAt(options.self.peerPoll, id, at, options.clusterId);
     this.absentVoterProber = new AbsentVoterProber(probe, clock, options.clusterId);
     this.newAddresses = new NewAddressVerifier(probe);
     this.quietSinceMs = clock.monotonicMs();

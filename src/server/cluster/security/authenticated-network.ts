@@ -11,7 +11,7 @@ import type { HandshakeChannel, PeerHandshake } from '../../../common/io/transpo
 import type { Rollout } from '../../security/peers/config.ts';
 import { SaslRejectedError } from '../transport/auth-failure-tracker.ts';
 import { EncryptedStream } from '../transport/encrypted-stream.ts';
-import { AUTH_MESSAGE, AuthMessageChannel } from './message-channel.ts';
+import { AUTH_MESSAGE, AuthMessageChannel } from '../transport/message-channel.ts';
 
 export interface AuthenticationOptions extends Rollout {
   readonly handshake: PeerHandshake;

@@ -7,11 +7,11 @@
 
 import type { Stream } from '../../../common/io/network.ts';
 import { isLoopbackHost } from '../../../common/protocol/server-line.ts';
-import { parseAddress } from '../gossip/address.ts';
-import { isDynamicObserver } from '../observers/origin.ts';
+import { parseAddress } from '../transport/address.ts';
 import { EncryptedStream } from '../transport/encrypted-stream.ts';
 import { type Hello, Purpose } from '../transport/hello.ts';
 import type { PeerDataGuard } from '../transport/listener.ts';
+import { isDynamicObserver } from '../transport/origin.ts';
 import { type JoinRefusal, RecentRefusals } from '../transport/refusals.ts';
 
 export interface DataGuardOptions {

@@ -1,10 +1,10 @@
 import type { Clock } from '../../../common/io/clock.ts';
 import type { Peer, Stream, StreamHandler } from '../../../common/io/network.ts';
 import { EMPTY_CLIENT_HELLO, TLS_ALERT } from '../../../common/io/tls-probe.ts';
-import { AUTH_MESSAGE } from '../security/message-channel.ts';
 import { FrameStream, FrameType } from './frames.ts';
 import { anonymousHello, encodeHello, type Hello, Purpose } from './hello.ts';
 import type { PeerIo } from './listener.ts';
+import { AUTH_MESSAGE } from './message-channel.ts';
 
 /** `quoll recover` waits for the check, and its request has a time limit. */
 const WAIT_MS_MAX = 10_000;

@@ -15,6 +15,7 @@ import {
 } from '../../cluster/lineage/recovery-plan.ts';
 import type { EnsembleConflict } from '../../cluster/lineage/service-plan.ts';
 import { KEEP_CHOICES, type SideMember, sideOf } from '../../cluster/lineage/sides.ts';
+import { LINEAGE } from '../../cluster/lineage/summary.ts';
 import { answering, serverIdsOf } from '../../cluster/peer-poll.ts';
 import type { PeerAddress } from '../../cluster/transport/peers.ts';
 import { isRunningAt } from '../../cluster/transport/running-check.ts';
@@ -254,7 +255,7 @@ async function planOf(
   const heard: SideMember[] = [selfIn(lineage)];
   const compare = async (peer: (typeof peers)[number]): Promise<PeerAnswer> => {
     const { serverId } = peer;
-    const pollResults = self.peerPoll.read('lineage', [peer]);
+    const pollResults = self.peerPoll.read(LINEAGE, [peer]);
     const [first] = answering(pollResults);
     const isRefused = pollResults.some(({ state }) => state === 'refused');
     if (first === undefined)

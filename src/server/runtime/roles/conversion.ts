@@ -1,7 +1,9 @@
 import { sleep } from '../../../common/io/clock.ts';
 import { hasOtherVoters } from '../../../core/paxos/configuration.ts';
 import { encodeHardState } from '../../../core/paxos/hard-state.ts';
+import { PROBE } from '../../cluster/admission/probe.ts';
 import { type ConversionNeeds, planConversion } from '../../cluster/bootstrap/plan-conversion.ts';
+import { BOOTSTRAP } from '../../cluster/bootstrap/summary.ts';
 import type { LineageDriver } from '../../cluster/lineage/driver.ts';
 import { answering, awaitedIn, serverIdsOf } from '../../cluster/peer-poll.ts';
 import type { StartOverRequest } from '../../cluster/start-over.ts';
@@ -67,16 +69,16 @@ async function awaitEmptyQuorum(options: ConversionOptions): Promise<void> {
   let awaitsSilentPeer = false;
   for (;;) {
     // Waiting for one more timeout would outlast the start's wait.
-    if (awaitsSilentPeer) peerPoll.poll('probe', peers, 0, () => {});
-    else await peerPoll.ask('probe', peers);
-    const probes = peerPoll.read('probe', peers);
+    if (awaitsSilentPeer) peerPoll.poll(PROBE, peers, 0, () => {});
+    else await peerPoll.ask(PROBE, peers);
+    const probes = peerPoll.read(PROBE, peers);
     const empty = serverIdsOf(answering(probes).filter(({ reply }) => reply.clusterId === null));
     if (needs === 'quorum-of-new-voters' && planConversion(facts, probes, []).kind === 'wait')
       await peerPoll.ask(
-        'bootstrap',
+        BOOTSTRAP,
         peers.filter((peer) => empty.includes(peer.serverId)),
       );
-    const summaries = peerPoll.read('bootstrap', peers);
+    const summaries = peerPoll.read(BOOTSTRAP, peers);
     // Only their summaries tell a sibling from an unrelated ensemble.
     if (planConversion(facts, probes, summaries).kind !== 'wait')
       await lineage.ask(

@@ -11,12 +11,11 @@ import type { MemberAdmission } from '../../cluster/admission/member-admission.t
 import type { PeerNotesStore } from '../../cluster/admission/peer-notes-store.ts';
 import type { StartupWatermarks } from '../../cluster/admission/startup-watermarks.ts';
 import type { Fetcher } from '../../cluster/catch-up/fetcher.ts';
-import { parseAddress } from '../../cluster/gossip/address.ts';
 import type { GossipAgent } from '../../cluster/gossip/agent.ts';
 import type { LineageDriver } from '../../cluster/lineage/driver.ts';
-import { isDynamicObserver } from '../../cluster/observers/origin.ts';
 import { addressesInFiles, type ServerLines } from '../../cluster/reconfig/server-lines.ts';
 import type { DataGuard } from '../../cluster/security/data-guard.ts';
+import { parseAddress } from '../../cluster/transport/address.ts';
 import { type Hello, Purpose } from '../../cluster/transport/hello.ts';
 import {
   type CallerChecks,
@@ -24,6 +23,7 @@ import {
   refuseForeign,
 } from '../../cluster/transport/listener.ts';
 import type { NonMemberIdentities } from '../../cluster/transport/non-members.ts';
+import { isDynamicObserver } from '../../cluster/transport/origin.ts';
 import type { PeerAddress, PeerConnections } from '../../cluster/transport/peers.ts';
 import type { Replica } from '../../replica/replica.ts';
 import type { PeeringOptions } from './peering.ts';

@@ -29,6 +29,7 @@ import { publishedServers } from '../../cluster/bootstrap/texts.ts';
 import { type GossipEndpoint, memberEndpoint } from '../../cluster/gossip/meta.ts';
 import type { JoinSettings } from '../../cluster/lineage/dispute.ts';
 import { LineageDriver } from '../../cluster/lineage/driver.ts';
+import { LINEAGE } from '../../cluster/lineage/summary.ts';
 import { answering } from '../../cluster/peer-poll.ts';
 import { loadServerLines, logVoterMismatch } from '../../cluster/reconfig/load-server-lines.ts';
 import { LocalConfigUpdater } from '../../cluster/reconfig/local-config-updater.ts';
@@ -191,7 +192,7 @@ export class MemberRole extends ReplicatedRole implements ServerRole {
   private setAsideWithoutLeader(): Condition[] {
     const detail = this.conflictingCopy();
     if (detail === undefined || this.obstacle?.code !== 'awaiting-admission') return [];
-    const peers = answering(this.peerPoll.read('lineage', this.lineage.neighbors.peers()));
+    const peers = answering(this.peerPoll.read(LINEAGE, this.lineage.neighbors.peers()));
     if (peers.some(({ reply }) => reply.hasLeader)) return [];
     return [{ code: 'set-aside-without-leader', detail }];
   }

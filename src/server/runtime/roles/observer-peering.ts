@@ -7,22 +7,23 @@ import { isVoter } from '../../../common/protocol/ensemble-text.ts';
 import { NO_SERVER, serverOfTag } from '../../../common/protocol/server-id.ts';
 import { isRoot } from '../../../core/gossip/member.ts';
 import { pointsAtLog } from '../../cluster/admission/addresses.ts';
+import { probeAt } from '../../cluster/admission/probe.ts';
 import type { FoundEnsemble } from '../../cluster/bootstrap/joining.ts';
 import { serveFetches } from '../../cluster/catch-up/fetch-server.ts';
 import { fetchSource } from '../../cluster/catch-up/fetch-source.ts';
 import { Fetcher } from '../../cluster/catch-up/fetcher.ts';
 import { serveLogPins } from '../../cluster/catch-up/log-pin-server.ts';
 import { CatchUpReceiver } from '../../cluster/catch-up/receiver.ts';
-import { parseAddress } from '../../cluster/gossip/address.ts';
 import type { GossipAgent, GossipReader } from '../../cluster/gossip/agent.ts';
 import type { DeliveredEntry } from '../../cluster/gossip/entries.ts';
 import type { VoterDisks } from '../../cluster/leadership/disk-space.ts';
 import { lastWriteAfter } from '../../cluster/lineage/later-writes.ts';
 import { isOfEnsemble } from '../../cluster/lineage/summary.ts';
-import { originOf } from '../../cluster/observers/origin.ts';
 import { Upstream } from '../../cluster/observers/upstream.ts';
+import { parseAddress } from '../../cluster/transport/address.ts';
 import type { Hello } from '../../cluster/transport/hello.ts';
 import { NOT_A_MEMBER, refuseForeign } from '../../cluster/transport/listener.ts';
+import { originOf } from '../../cluster/transport/origin.ts';
 import type { PeerAddress } from '../../cluster/transport/peers.ts';
 import { peerAddresses } from '../../cluster/voters.ts';
 import type { ServerConfig } from '../../config/server-config.ts';
@@ -211,7 +212,7 @@ export class ObserverPeering implements Peering {
   private async refuseNonMember({ serverId, process }: Hello): Promise<string | null> {
     const { role, storage } = this.options;
     const addresses = this.others().find((one) => one.serverId === serverId)?.addresses ?? [];
-    const replies = await role.peerPoll.probe(serverId, addresses);
+    const replies = await probeAt(role.peerPoll, serverId, addresses);
     const isThere = replies.some(
       (reply) =>
         isOfEnsemble(reply, storage.identity.clusterId) &&

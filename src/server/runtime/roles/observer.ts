@@ -6,7 +6,7 @@ import { findEnsemble } from '../../cluster/bootstrap/find-ensemble.ts';
 import { genesisEntry } from '../../cluster/bootstrap/genesis.ts';
 import type { FoundEnsemble } from '../../cluster/bootstrap/joining.ts';
 import { type GossipEndpoint, observerEndpoint } from '../../cluster/gossip/meta.ts';
-import { originOf } from '../../cluster/observers/origin.ts';
+import { originOf } from '../../cluster/transport/origin.ts';
 import { paxosConfigurationOf } from '../../cluster/voters.ts';
 import type { GossipConfig, JoinConfig, ServerConfig } from '../../config/server-config.ts';
 import type { Recovered } from '../../datadir/recover.ts';

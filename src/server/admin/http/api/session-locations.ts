@@ -1,7 +1,7 @@
 import { addressText, longText } from '../../../../common/base/format.ts';
-import { parseAddress } from '../../../cluster/gossip/address.ts';
-import { originOf } from '../../../cluster/observers/origin.ts';
 import type { ConnectedSession } from '../../../cluster/session-lookup.ts';
+import { parseAddress } from '../../../cluster/transport/address.ts';
+import { originOf } from '../../../cluster/transport/origin.ts';
 import type { SessionId } from '../../../replica/sessions/session-ids.ts';
 import { parseSessionId } from '../../four-letter/format.ts';
 import { gossipMembers } from '../../gossip-status.ts';

@@ -1,4 +1,4 @@
-import type { Hello } from '../transport/hello.ts';
+import type { Hello } from './hello.ts';
 
 /**
  * Origins overlap the larger server ids. A voter rejects an observer whose origin is a voter's id;
