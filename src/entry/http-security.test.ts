@@ -3,6 +3,7 @@ import { expect, it, onTestFinished } from 'vitest';
 import { HTTP_LINES, HttpClient, startHttp, superClient } from '../../test/kit/http.test-helper.ts';
 import { digestOf, freePort, TestRun } from '../../test/kit/running-server.test-helper.ts';
 import { escapePath } from '../common/base/platform.test-helper.ts';
+import { type LogFields, silentLogger } from '../common/io/logger.ts';
 import { endpoints } from '../server/admin/http/app.ts';
 import { createCommands } from '../server/admin/http/commands/table.ts';
 import { ACCESS } from '../server/security/access.ts';
@@ -237,4 +238,26 @@ it('status 401 has a challenge, which opens no dialog in the console', async () 
     expect(await challenge(route)).toEqual([401, 'Basic']);
   const fromConsole = { 'x-requested-with': 'console' };
   expect(await challenge('/api/v1/node?path=/', fromConsole)).toEqual([401, 'xBasic']);
+});
+
+it('logs each kind of refused request once, with its address and without its contents', async () => {
+  const lines: LogFields[] = [];
+  const info = (fields: LogFields, message: string): void => {
+    if (message === 'HTTP request refused') lines.push(fields);
+  };
+  const run = await TestRun.start(HTTP_LINES, { logger: { ...silentLogger, info } });
+  onTestFinished(() => run.end());
+  const statusOf = async (path: string, headers: Record<string, string> = {}) => {
+    const response = await fetch(`${run.server.httpUrl}${path}`, { headers });
+    await response.arrayBuffer();
+    return response.status;
+  };
+  for (let i = 0; i < 3; i++)
+    expect(await statusOf('/api/v1/sessions?secret', { authorization: 'Bearer secret' })).toBe(401);
+  expect(await statusOf('/commands/stat', { origin: 'http://secret.example' })).toBe(403);
+  expect([await statusOf('/readyz'), await statusOf('/none')]).toEqual([200, 404]);
+  expect(lines).toEqual([
+    { from: '127.0.0.1', status: 401, reason: 'authFailed', unsaid: 0 },
+    { from: '127.0.0.1', status: 403, reason: 'badOrigin', unsaid: 0 },
+  ]);
 });

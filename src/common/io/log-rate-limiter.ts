@@ -2,12 +2,12 @@ import type { Clock } from './clock.ts';
 
 /** Rate-limits a warning that others can trigger at will. */
 export class LogRateLimiter {
-  private readonly clock: Clock;
+  private readonly clock: Pick<Clock, 'monotonicMs'>;
   private readonly everyMs: number;
   private loggedAtMs = Number.NEGATIVE_INFINITY;
   private suppressed = 0;
 
-  constructor(clock: Clock, everyMs: number) {
+  constructor(clock: Pick<Clock, 'monotonicMs'>, everyMs: number) {
     this.clock = clock;
     this.everyMs = everyMs;
   }

@@ -82,7 +82,7 @@ it('measures every limit of the client port', () => {
 it('a login or an address that takes all HTTP slots leaves some to the others', () => {
   let measure: () => LimitUsage[];
   const status = {
-    clients: null,
+    refusalLog: { note: () => {} },
     measure: (source) => {
       measure = source;
     },

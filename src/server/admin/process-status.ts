@@ -29,6 +29,7 @@ import {
 } from '../health/service-state.ts';
 import type { Connection } from '../port/connection.ts';
 import type { ServerContext } from '../port/context.ts';
+import { RefusalLog } from '../refusals/log.ts';
 import { pathsOf } from '../storage/files.ts';
 import type { Storage } from '../storage/storage.ts';
 import type { EnsembleActivity } from './activity/activity.ts';
@@ -139,6 +140,8 @@ export class ProcessStatus {
   readonly latencies: LatencyHistograms = new LatencyHistograms();
   readonly corruptFiles: CorruptFiles;
   readonly sampler: ConditionSampler;
+  /** For the ports that outlast a replica instance. */
+  readonly refusalLog: RefusalLog;
   phase: ServerPhase = 'starting';
   /** Null before the first recovery, and between two instances. */
   instance: InstanceSource | null = null;
@@ -176,6 +179,7 @@ export class ProcessStatus {
     this.tls = source.tls;
     this.lineage = source.lineage;
     this.log = new ServiceStateLogger(logger);
+    this.refusalLog = new RefusalLog(clock, logger);
     this.corruptFiles = new CorruptFiles(clock);
     this.sampler = new ConditionSampler(clock);
     this.sampler.add(() => (this.instance === null ? [] : sampledConditionsOf(this.instance)));

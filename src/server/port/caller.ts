@@ -1,8 +1,10 @@
 import type { Reader } from '../../common/base/reader.ts';
+import type { LogFields } from '../../common/io/logger.ts';
 import type { WriteRules } from '../../common/protocol/policy.ts';
 import type { Identities } from '../../core/state/identities.ts';
 import type { ReadCaller } from '../../core/state/state-reader.ts';
 import type { TrialFailure } from '../../core/state/trial.ts';
+import type { RefusalCode } from '../refusals/reasons.ts';
 import type { AttachedClient, SessionAttachment } from '../replica/sessions/attachment.ts';
 import type { Certificate } from './auth/auth.ts';
 import type { PendingRequests } from './dispatch/pending.ts';
@@ -107,7 +109,9 @@ export interface Caller extends AttachedClient, ReadCaller {
   /** Schedules a flush, which also wakes a waiting connection. */
   markDirty(): void;
   /** Sends the replies written so far, then closes. Pending requests get no reply. */
-  leave(reason?: string): void;
-  /** Closes immediately. Give both a `reason` if there may be a session: its expiry logs it. */
-  close(reason?: string): void;
+  finish(): void;
+  /** The same, for a client that has not asked for it. The arguments are those of `RefusalLog`. */
+  leave(code: RefusalCode, fields?: LogFields): void;
+  /** Closes immediately, and logs why. */
+  close(code: RefusalCode, fields?: LogFields, cause?: string): void;
 }

@@ -4,22 +4,11 @@ import type { Stream } from '../../common/io/network.ts';
 import { SCHEDULE } from '../../common/io/schedule.ts';
 import { startTask } from '../../common/io/scheduler.ts';
 import { SlicedWorkQueue } from '../../common/io/slices.ts';
+import type { RefusalCode } from '../refusals/reasons.ts';
 import { Connection } from './connection.ts';
 import type { ServerContext } from './context.ts';
-import { NO_LEADER } from './expiry/connection-end.ts';
 import { policyFollower } from './policy/revocation.ts';
 import { checkPort } from './port.checks.ts';
-
-const FULL = 'connection rejected: too many connections; raise maxCnxns or ulimit -n';
-const DISPLACED =
-  'connection closed: too many connections, and its address holds nearly all; raise maxCnxns or ulimit -n';
-const ADDRESS_FULL =
-  'connection rejected: too many connections from this address; raise maxClientCnxns';
-
-const SLOW_LARGE_READ =
-  'connection closed: its large read kept other large reads waiting; read fewer znodes at once, or add memory';
-const NO_HANDSHAKE =
-  'connection closed: the client sent no handshake in time; if it is that slow, raise nio.sessionlessCnxnTimeout';
 
 /** How often connections without a session are checked for a timeout. */
 const HANDSHAKE_SWEEP_MS = SCHEDULE.clientTimeouts.periodMs;
@@ -33,11 +22,11 @@ const DROPPED: Record<DroppedClients, (connection: Connection) => boolean> = {
   all: () => true,
 };
 
-const DROP_REASONS: Record<DroppedClients, string> = {
-  'read-only': 'this server left read-only mode',
-  leaderless: NO_LEADER,
-  writers: 'writes did not reach the leader',
-  all: 'this server stopped serving',
+const DROP_REASONS: Record<DroppedClients, RefusalCode> = {
+  'read-only': 'left-read-only',
+  leaderless: 'no-leader',
+  writers: 'writes-blocked',
+  all: 'stopped-serving',
 };
 
 /** The client connections of one replica instance, within limits. */
@@ -92,14 +81,18 @@ export class ClientPort {
    * They all stop being served now, and are closed in slices. Returns their number.
    */
   drop(which: DroppedClients): number {
-    const { connections } = this.context;
+    const { connections, refusalLog } = this.context;
     const before = connections.size;
+    let last: Connection | null = null;
     for (const connection of connections) {
       if (!DROPPED[which](connection)) continue;
       this.dropped.add(connection);
       this.closing.add(connection.abandon(DROP_REASONS[which]));
+      last = connection;
     }
-    return before - connections.size;
+    const clients = before - connections.size;
+    if (last !== null) refusalLog.note(DROP_REASONS[which], last.remoteAddress, { clients });
+    return clients;
   }
 
   /** Accepts no new connections or requests. Accepted requests are still answered. */
@@ -133,6 +126,7 @@ export class ClientPort {
     if (!this.accepting || isFull || isAddressFull) {
       counters.connectionsRejected++;
       if (this.accepting) this.logRejected(remoteAddress, isFull);
+      else this.context.refusalLog.note('not-running', remoteAddress);
       return null;
     }
     counters.connectionsAccepted++;
@@ -163,36 +157,37 @@ export class ClientPort {
    * its newest ones to other addresses, until those have a sixteenth.
    */
   private makeRoomFor(address: string): void {
-    const { connections, counters, limits, rejectionLog } = this.context;
+    const { connections, counters, limits } = this.context;
     const { connectionsMax } = limits;
     const { busiest } = this;
     if (connectionsMax <= 0 || connections.size < connectionsMax || address === busiest) return;
     const others = connections.size - this.countOf(busiest);
     if (others >= Math.floor(connectionsMax / 16)) return;
     counters.overTotalLimit++;
-    rejectionLog.log(DISPLACED, busiest, { limit: connectionsMax, key: 'maxCnxns, or ulimit -n' });
     [...connections]
       .findLast(({ remoteAddress }) => remoteAddress === busiest)
-      ?.close('too many connections');
+      ?.close('displaced', { limit: connectionsMax, key: 'maxCnxns, or ulimit -n' });
   }
 
   private sweepLargeReads(): void {
-    const { largeReads, replica, counters, rejectionLog } = this.context;
+    const { largeReads, replica, counters } = this.context;
     for (const owner of largeReads.sweep(replica.clock.monotonicMs(), HANDSHAKE_SWEEP_MS)) {
       counters.slowConsumersDropped++;
-      rejectionLog.log(SLOW_LARGE_READ, owner.remoteAddress, {});
-      owner.close('its large read kept others waiting');
+      owner.close('slow-large-read');
     }
   }
 
   private logRejected(from: string, isFull: boolean): void {
-    const { rejectionLog, limits, counters } = this.context;
+    const { refusalLog, limits, counters } = this.context;
     const { connectionsMax, connectionsPerAddressMax } = limits;
     counters[isFull ? 'overTotalLimit' : 'overAddressLimit']++;
     if (isFull)
-      rejectionLog.log(FULL, from, { limit: connectionsMax, key: 'maxCnxns, or ulimit -n' });
+      refusalLog.note('connections-full', from, {
+        limit: connectionsMax,
+        key: 'maxCnxns, or ulimit -n',
+      });
     else
-      rejectionLog.log(ADDRESS_FULL, from, {
+      refusalLog.note('address-full', from, {
         limit: connectionsPerAddressMax,
         key: 'maxClientCnxns',
       });
@@ -207,7 +202,7 @@ export class ClientPort {
     const nowMs = replica.clock.monotonicMs();
     for (const connection of connections) {
       if (hasTimedOut(connection, nowMs)) {
-        connection.close();
+        connection.close('session-silent');
         continue;
       }
       if (connection.phase === 'ready' || connection.phase === 'finishing') continue;
@@ -217,11 +212,10 @@ export class ClientPort {
       if (nowMs - sinceMs < limits.handshakeTimeoutMs) continue;
       if (!isLeaving) counters.sessionlessExpired++;
       // In the phase `opening` it waits for the ensemble, whose trouble has its own messages.
-      if (connection.phase === 'greeting')
-        this.context.rejectionLog.log(NO_HANDSHAKE, connection.remoteAddress, {
-          limit: limits.handshakeTimeoutMs,
-        });
-      connection.close('the handshake took too long');
+      const waiting = connection.phase === 'greeting' ? 'no-handshake' : 'slow-handshake';
+      connection.close(isLeaving ? 'last-reply-unread' : waiting, {
+        limit: limits.handshakeTimeoutMs,
+      });
     }
   }
 }

@@ -1,5 +1,6 @@
 import { CHECKS, check } from '../../common/base/check.ts';
 import type { NamespaceTraffic } from '../../common/base/namespace-traffic.ts';
+import type { LogFields } from '../../common/io/logger.ts';
 import type { Stream, StreamHandler } from '../../common/io/network.ts';
 import type { SlicedWorkQueue, Work } from '../../common/io/slices.ts';
 import { Perm } from '../../common/protocol/constants.ts';
@@ -8,6 +9,7 @@ import { Identities } from '../../core/state/identities.ts';
 import type { ApplyOutcome } from '../../core/state/outcome.ts';
 import type { Policy, Tenant } from '../../core/state/policy/policy.ts';
 import type { PolicyRefusal } from '../../core/state/policy/refusal.ts';
+import type { RefusalCode } from '../refusals/reasons.ts';
 import type { SessionAttachment } from '../replica/sessions/attachment.ts';
 import { WatcherState } from '../replica/watches/watcher.ts';
 import { ConnectHandshake } from './accept/handshake.ts';
@@ -78,7 +80,7 @@ export class Connection implements StreamHandler, Caller, ReplyOwner, ReplyHolde
   lastSilence: Silence | null = null;
   private isEndNoted = false;
   /** Why it was abandoned, until `noteAbandoned` has recorded that. */
-  private abandonReason: string | null = null;
+  private abandonReason: RefusalCode | null = null;
   /** The number of this connection's last applied write. */
   private appliedSequence = 0;
   /** The last flush did nothing, because the session may have expired. `onLeaseConfirmed` repeats it. */
@@ -281,7 +283,7 @@ export class Connection implements StreamHandler, Caller, ReplyOwner, ReplyHolde
   }
 
   /** Only the first step towards the close is its cause. */
-  private noteEnd(closer: Closer, reason?: string): void {
+  private noteEnd(closer: Closer, reason?: RefusalCode): void {
     if (this.isEndNoted || this.attachment === null || this.phase === 'closed') return;
     this.isEndNoted = true;
     recordEnd(this, this.frames, closer, reason);
@@ -317,7 +319,7 @@ export class Connection implements StreamHandler, Caller, ReplyOwner, ReplyHolde
     if (attachment !== null) {
       // A client that has given up a late handshake must not get a new grant.
       if (this.isInputEnded ? !attachment.covers(nowMs) : attachment.hasLapsed(nowMs)) {
-        this.close('the handshake took too long');
+        this.close('slow-handshake');
         return;
       }
       // `onLeaseConfirmed` answers once the session is confirmed.
@@ -326,7 +328,7 @@ export class Connection implements StreamHandler, Caller, ReplyOwner, ReplyHolde
       else leases.noteInput(attachment, nowMs);
     }
     this.handshake.answer(attachment);
-    if (attachment === null) this.leave();
+    if (attachment === null) this.leave('session-unknown');
     else this.phase = 'ready';
   }
 
@@ -358,7 +360,7 @@ export class Connection implements StreamHandler, Caller, ReplyOwner, ReplyHolde
     if (outcome.closedSession) {
       // A session that its client has closed cannot expire.
       this.isEndNoted = true;
-      this.leave();
+      this.finish();
     } else drainPending(this, this.frames.reader, appliedMs);
   }
 
@@ -394,7 +396,7 @@ export class Connection implements StreamHandler, Caller, ReplyOwner, ReplyHolde
     this.noteAbandoned();
     this.noteEnd('replica');
     this.attachment = null;
-    this.close();
+    this.close('session-detached');
   }
 
   get readTraffic(): NamespaceTraffic {
@@ -452,8 +454,13 @@ export class Connection implements StreamHandler, Caller, ReplyOwner, ReplyHolde
     this.markDirty();
   }
 
-  leave(reason?: string): void {
-    this.noteEnd('server', reason);
+  leave(code: RefusalCode, fields?: LogFields): void {
+    this.noteRefusal(code, fields);
+    this.finish();
+  }
+
+  finish(): void {
+    this.noteEnd('server');
     this.sendEvents();
     if (this.phase === 'closed') return;
     this.phase = 'leaving';
@@ -464,15 +471,24 @@ export class Connection implements StreamHandler, Caller, ReplyOwner, ReplyHolde
     this.markDirty();
   }
 
-  close(reason?: string): void {
-    this.noteEnd('server', reason);
+  close(code: RefusalCode, fields?: LogFields, cause?: string): void {
+    this.noteRefusal(code, fields, cause);
     if (this.phase !== 'closed') this.phase = 'leaving';
     this.stream.destroy();
     this.onClose();
   }
 
-  /** Stops serving an open connection now. The result closes its stream and releases it. */
-  abandon(reason: string): Work {
+  private noteRefusal(code: RefusalCode, fields?: LogFields, cause?: string): void {
+    if (this.phase === 'closed') return;
+    this.context.refusalLog.note(code, this.remoteAddress, fields, cause);
+    this.noteEnd('server', code);
+  }
+
+  /**
+   * Stops serving an open connection now. The result closes its stream and releases it. The caller
+   * logs the reason, because it may abandon thousands of connections in one turn.
+   */
+  abandon(reason: RefusalCode): Work {
     if (!this.isEndNoted) this.abandonReason = reason;
     this.markClosed();
     return this.destroy();

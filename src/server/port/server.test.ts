@@ -442,7 +442,7 @@ it('setWatches leaves no watch for a client that one of its events has disconnec
   const peer = server.client();
   for (const connection of server.context.connections) {
     // As happens to a client that does not read.
-    Object.assign(connection, { notify: () => connection.close() });
+    Object.assign(connection, { notify: () => connection.close('output-behind') });
   }
   const paths = (writer: Writer, ...some: string[]): void => {
     writer.i32(some.length);

@@ -1,4 +1,5 @@
 import type { AcceptStream, Stream, StreamHandler } from '../../common/io/network.ts';
+import type { RefusalLog } from '../refusals/log.ts';
 import { readWord, type WordHandler } from './accept/handshake.ts';
 import { type OperatorHandler, readOperatorRequest } from './accept/operator-request.ts';
 import { InputBuffer } from './input/input.ts';
@@ -6,6 +7,7 @@ import { InputBuffer } from './input/input.ts';
 export interface StartupConnectionOptions {
   readonly answerWord: WordHandler;
   readonly answerOperator: OperatorHandler;
+  readonly refusalLog: RefusalLog;
   /** Clients wait for the replica instead of being disconnected. */
   readonly holdsClients: boolean;
   /** The connection has closed, or now belongs to the replica. */
@@ -60,7 +62,13 @@ export class StartupConnection implements StreamHandler {
     input.consume(input.to);
   }
 
-  close(): void {
+  /** Closes the connection for want of a replica. One that has had its answer is no refusal. */
+  refuse(): void {
+    if (!this.isFinished) this.options.refusalLog.note('not-running', this.stream.remoteAddress);
+    this.close();
+  }
+
+  private close(): void {
     this.isFinished = true;
     this.stream.destroy();
   }
@@ -81,7 +89,7 @@ export class StartupConnection implements StreamHandler {
     if (answer === undefined) return;
     if (answer !== null) this.sendText(answer);
     else if (options.holdsClients) stream.pause();
-    else this.close();
+    else this.refuse();
   }
 
   private sendText(text: string): void {

@@ -6,9 +6,10 @@ import { SlicedWorkQueue } from '../../common/io/slices.ts';
 import { ChangeBuffer } from '../changes/change-buffer.ts';
 import { Subscriptions } from '../changes/subscriptions.ts';
 import { HEALTHY, serviceState } from '../health/service-state.ts';
+import { RefusalLog } from '../refusals/log.ts';
 import type { Replica } from '../replica/replica.ts';
+import { AheadClients } from './accept/ahead-clients.ts';
 import { ConnectionThrottle } from './accept/connection-throttle.ts';
-import { RejectedClientLogger } from './accept/rejected-client-logger.ts';
 import { Authenticator } from './auth/auth.ts';
 import type { ServerContext, ServerLimits } from './context.ts';
 import { InFlightRequests } from './dispatch/pending.ts';
@@ -54,7 +55,7 @@ export function createServerContext(
   const superDigest = 'super:xQJmxLMiHGwaqBvst5y6rkB6HQs=';
   const localToken = 'a token';
   const auth = { digestEnabled: true, digestAlgorithm: 'SHA1', superDigest, localToken };
-  const rejectionLog = new RejectedClientLogger(replica.clock, logger);
+  const refusalLog = new RefusalLog(replica.clock, logger);
   return {
     replica,
     state: replica.state,
@@ -100,9 +101,10 @@ export function createServerContext(
     connections: new Set(),
     inFlight: new InFlightRequests(),
     throttle: new ConnectionThrottle(THROTTLE_OFF, 0, () => 1),
-    rejectionLog,
+    refusalLog,
+    aheadClients: new AheadClients(replica, refusalLog),
     largeMessages: new LargeMessageMonitor(replica.clock, logger, frameBytesMax),
-    policyMonitor: new PolicyMonitor(rejectionLog, replica.clock),
+    policyMonitor: new PolicyMonitor(refusalLog, replica.clock),
     expiryLog: new ExpiryLog(replica.state, replica.clock, logger),
     accounts: new TenantAccounts(replica, 2_000),
     disconnectedReaders: new DisconnectedReaders(replica.state),

@@ -2,8 +2,9 @@ import { readFileSync } from 'node:fs';
 import { expect, it } from 'vitest';
 import { FINDINGS } from '../health/ensemble/findings.ts';
 import { REASONS } from '../health/reasons.ts';
+import { REFUSAL_WARNINGS } from '../refusals/reasons.ts';
 import { EXPLAINED, PROBLEMS, problemsNamed } from './catalogue.ts';
-import { constantsIn, loggedIn, serverSources } from './logged.test-helper.ts';
+import { loggedIn, serverSources } from './logged.test-helper.ts';
 
 /** Warnings that need no operator, each up to its first semicolon. */
 const NEEDS_NO_ACTION = [
@@ -28,24 +29,16 @@ const NEEDS_NO_ACTION = [
   'leaving the archive to another server',
 ];
 
-/** Calls that choose their message among the constants of their file. */
-const CHOSEN = [
-  'server/port/keeper/large-frame.ts: message',
-  'server/port/policy/monitor.ts: messageOf(what)',
-  'server/port/accept/rejected-client-logger.ts: wrongProtocol',
-];
-
-/** Other calls whose message is not a constant of their file. */
+/** Calls whose message is not a constant of their file. */
 const INDIRECT = [
   // They pass on their caller's message, which is checked there.
   'cli/serve/logging.ts: message',
   'server/cluster/bootstrap/ensemble-bootstrap.ts: message',
-  'server/cluster/transport/listener.ts: message',
   'server/archive/bootstrap-gate.ts: message',
   'server/runtime/seed/late-writes.ts: message',
   'server/runtime/seed/running-zookeeper-detector.ts: message',
-  'server/port/accept/rejected-client-logger.ts: message',
-  'server/port/limits/watch-limits.ts: message',
+  // It logs the rows of `REFUSAL_WARNINGS`, which are checked.
+  'server/refusals/log.ts: MESSAGES[code]',
   // They log the message of a reason, which has an entry.
   'server/health/service-log.ts: message',
   'server/cluster/lineage/driver.ts: message',
@@ -88,10 +81,10 @@ it.each(rules)('the alert $name names quoll explain, and has no advice of its ow
 });
 
 it('has an entry for each warning and error, unless it is listed as needing no action', () => {
-  const chosen = sources
-    .filter(({ file }) => CHOSEN.some((call) => call.startsWith(`${file}:`)))
-    .flatMap(({ text }) => constantsIn(text));
-  const messages = [...calls.flatMap(({ message }) => message ?? []), ...chosen];
+  const messages = [
+    ...calls.flatMap(({ message }) => message ?? []),
+    ...Object.values(REFUSAL_WARNINGS),
+  ];
   const phrases = messages.map((message) => message.split('; ')[0] ?? '');
   expect(sorted(phrases.filter((one) => !quoted.includes(one)))).toEqual(sorted(NEEDS_NO_ACTION));
 });
@@ -99,7 +92,7 @@ it('has an entry for each warning and error, unless it is listed as needing no a
 it('knows each call whose message cannot be read from the source', () => {
   const unread = calls.filter(({ message }) => message === null);
   expect(sorted(unread.map(({ file, expression }) => `${file}: ${expression}`))).toEqual(
-    sorted([...CHOSEN, ...INDIRECT]),
+    sorted(INDIRECT),
   );
 });
 
@@ -110,13 +103,12 @@ it('finds a new message however the call is written', () => {
       const message = isBad ? 'b' + 'c' : A;
       this.logger.warn({}, message);
       this.log('error', { x }, 'd');
-      context.rejectionLog.log('e', from, {});
       logger.error(fields, passed);
       logger.info({}, 'f');
       socket.on('error', 'g');
     }`;
   const messages = loggedIn('new.ts', text).map(({ message }) => message);
-  expect(messages).toEqual(['bc', 'a', 'd', 'e', null]);
+  expect(messages).toEqual(['bc', 'a', 'd', null]);
 });
 
 it('quotes only messages that the source has', () => {

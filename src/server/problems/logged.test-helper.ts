@@ -89,38 +89,21 @@ function textsOf(node: Node | null | undefined, nodes: readonly Node[]): (string
 function messageArgument(call: Node, textOf: (node?: Node) => string): Node | undefined {
   const callee = textOf(call.callee);
   const [first, ...rest] = call.arguments ?? [];
-  if (/rejectionLog\.log$|\.logClient$/i.test(callee)) return first;
   if (/(?<!^this)\.(warn|error)$|logger\[.*\]$/is.test(callee)) return rest[0];
-  if (/^(log|count)Refusal$/.test(callee)) return rest.at(-1);
   if (!/\blog/.test(callee) || !/^'(warn|error)'$/.test(textOf(first))) return undefined;
   return rest.find((one) => one.type !== 'ObjectExpression' && textOf(one) !== 'fields');
 }
 
 export function loggedIn(file: string, text: string): Logged[] {
-  if (!/\.(warn|error)\(|'(warn|error)'|logger\[|refusal|rejectionLog|logClient/i.test(text))
-    return [];
+  if (!/\.(warn|error)\(|'(warn|error)'|logger\[/i.test(text)) return [];
   const nodes = [...nodesIn(parseAst(text, { lang: 'ts' }))];
   const textOf = (node?: Node): string => (node ? text.slice(node.start, node.end) : '');
   return nodes
     .filter(({ type }) => type === 'CallExpression')
-    .flatMap((call) => {
-      const isOwn =
-        file === 'server/port/accept/rejected-client-logger.ts' &&
-        textOf(call.callee) === 'this.log';
-      return (isOwn ? call.arguments?.[0] : messageArgument(call, textOf)) ?? [];
-    })
+    .flatMap((call) => messageArgument(call, textOf) ?? [])
     .flatMap((argument) =>
       textsOf(argument, nodes).map((message) => ({ file, message, expression: textOf(argument) })),
     );
-}
-
-/** The texts of a file's constants with upper-case names. */
-export function constantsIn(text: string): string[] {
-  const nodes = [...nodesIn(parseAst(text, { lang: 'ts' }))];
-  return nodes
-    .filter(({ type, id }) => type === 'VariableDeclarator' && /^[A-Z_]+$/.test(id?.name ?? ''))
-    .flatMap(({ init }) => textsOf(init, nodes))
-    .flatMap((one) => one ?? []);
 }
 
 /** The server's source files, with their texts. */

@@ -11,6 +11,7 @@ import type { ProcessStatus } from '../admin/process-status.ts';
 import type { ServerConfig } from '../config/server-config.ts';
 import type { OperatorHandler } from '../port/accept/operator-request.ts';
 import { StartupConnection } from '../port/startup-connection.ts';
+import type { RefusalLog } from '../refusals/log.ts';
 import type { Platform, StartupResults } from './io.ts';
 import { syncLocalAccess, writeLocalAccess } from './local-access.ts';
 
@@ -35,6 +36,7 @@ export class ClientListener {
   readonly answerOperator: OperatorHandler;
   private readonly config: ServerConfig;
   private readonly io: ClientListenerIo;
+  private readonly refusalLog: RefusalLog;
   private readonly sockets: ListenerSet;
   private readonly secureSockets: ListenerSet;
   private readonly early = new Set<StartupConnection>();
@@ -52,6 +54,7 @@ export class ClientListener {
     this.answerOperator = answerOperator;
     this.config = config;
     this.io = io;
+    this.refusalLog = status.refusalLog;
     this.fourLetterWord = createFourLetterWords(status);
     this.wanted = [{ host: config.clientPortAddress, port: config.clientPort }];
     this.wantedSecure = config.clientTls?.securePort ? [config.clientTls.securePort] : [];
@@ -193,11 +196,12 @@ export class ClientListener {
     const [oldest] = early;
     if (oldest !== undefined && early.size >= EARLY_CONNECTIONS_MAX) {
       early.delete(oldest);
-      oldest.close();
+      oldest.refuse();
     }
-    const cancelTimeout = io.clock.after(config.sessionlessTimeoutMs, () => connection.close());
+    const cancelTimeout = io.clock.after(config.sessionlessTimeoutMs, () => connection.refuse());
     const connection: StartupConnection = new StartupConnection(stream, {
-      answerWord: (word, mask) => this.fourLetterWord(word, null, mask),
+      answerWord: (word, mask) => this.fourLetterWord(word, null, mask, stream.remoteAddress),
+      refusalLog: this.refusalLog,
       answerOperator: this.answerOperator,
       holdsClients: this.holdsClients,
       onDone: () => {

@@ -6,8 +6,8 @@ import { SlicedWorkQueue } from '../../common/io/slices.ts';
 import type { ChangeBuffer } from '../changes/change-buffer.ts';
 import { Subscriptions } from '../changes/subscriptions.ts';
 import type { ServerConfig } from '../config/server-config.ts';
+import { AheadClients } from '../port/accept/ahead-clients.ts';
 import { ConnectionThrottle } from '../port/accept/connection-throttle.ts';
-import { RejectedClientLogger } from '../port/accept/rejected-client-logger.ts';
 import type { AuditLog } from '../port/audit/audit-log.ts';
 import { Authenticator, type AuthOptions } from '../port/auth/auth.ts';
 import type { ServerContext } from '../port/context.ts';
@@ -24,6 +24,7 @@ import { ReplyMemory } from '../port/output/reply-memory.ts';
 import { SendQueue } from '../port/output/send-queue.ts';
 import { TenantAccounts } from '../port/policy/accounts.ts';
 import { PolicyMonitor } from '../port/policy/monitor.ts';
+import { RefusalLog } from '../refusals/log.ts';
 import type { Replica } from '../replica/replica.ts';
 import type { SaslService } from '../security/sasl/service.ts';
 import type { Availability } from './roles/availability.ts';
@@ -57,14 +58,13 @@ interface ContextOptions {
 
 /** What the connections of one server share, from its configuration. */
 export function createContext(options: ContextOptions): ServerContext {
-  const { config, replica, secrets, localToken, changeBuffer } = options;
-  const { hasDiskSpace, isExhausted, fourLetterWord } = options;
+  const { config, replica, secrets, localToken, changeBuffer, hasDiskSpace, isExhausted } = options;
   const { state } = replica;
   const { enforceAuthSchemes } = config;
   const { thresholdBytes } = config.largeRequest;
   const memory = memoryBudget(options.memory);
   refuseMissingHash(config.digestAlg, secrets);
-  const rejectionLog = new RejectedClientLogger(replica.clock, options.logger);
+  const refusalLog = new RefusalLog(replica.clock, options.logger);
   return {
     replica,
     state,
@@ -111,9 +111,10 @@ export function createContext(options: ContextOptions): ServerContext {
     throttle: new ConnectionThrottle(config.connectionThrottle, replica.clock.monotonicMs(), () =>
       randomFraction(secrets),
     ),
-    rejectionLog,
+    refusalLog,
+    aheadClients: new AheadClients(replica, refusalLog),
     largeMessages: new LargeMessageMonitor(replica.clock, options.logger, config.juteMaxbuffer),
-    policyMonitor: new PolicyMonitor(rejectionLog, replica.clock),
+    policyMonitor: new PolicyMonitor(refusalLog, replica.clock),
     expiryLog: new ExpiryLog(state, replica.clock, options.logger),
     accounts: new TenantAccounts(replica, config.minSessionTimeoutMs),
     disconnectedReaders: disconnectedReadersOf(options),
@@ -124,7 +125,7 @@ export function createContext(options: ContextOptions): ServerContext {
     service: oncePerTurn(replica.clock, options.service),
     isolation: () => options.availability.isolation,
     memoryFull: () => state.isFull || state.acls.bytesUsed >= memory.aclBytes,
-    fourLetterWord,
+    fourLetterWord: options.fourLetterWord,
   };
 }
 

@@ -97,7 +97,8 @@ export const ENSEMBLE = {
 /** A server that answers four-letter words from a fixed status. */
 export function wordServer(status: Partial<ProcessStatus> = {}): TestServer {
   const server = new TestServer();
-  const fourLetterWord = createFourLetterWords({ ...STATUS, ...status });
+  const { refusalLog } = server.context;
+  const fourLetterWord = createFourLetterWords({ ...STATUS, refusalLog, ...status });
   Object.assign(server.context, { fourLetterWord });
   return server;
 }

@@ -26,7 +26,12 @@ import { watchesByConnection, watchesByPath, watchSummary } from './watch-lists.
 
 /** What `fourLetterWord` of ServerContext does. `connection` is null while no replica runs. */
 export interface FourLetterWords {
-  (word: string, connection: null, traceMask?: bigint): string | null | undefined;
+  (
+    word: string,
+    connection: null,
+    traceMask: bigint | undefined,
+    from: string,
+  ): string | null | undefined;
   (
     word: string,
     connection: Connection,
@@ -87,12 +92,16 @@ export function createFourLetterWords(status: ProcessStatus): FourLetterWords {
   const answer = (
     word: FourLetterWord,
     connection: Connection | null,
+    from: string,
     traceMask = 0n,
   ): string | WordResponse => {
-    if (!enabled.has(word)) return `${word} is not executed because it is not in the whitelist.\n`;
-    if (WORDS_OF_ALL_TENANTS.has(word) && connection?.tenant?.readsEverything === false) {
-      return `${word} is not executed because ${NEEDS_READ_ACCESS}.\n`;
-    }
+    const refuse = (reason: string): string => {
+      status.refusalLog.note('word-refused', from, { word, reason }, `${word} ${reason}`);
+      return `${word} is not executed because ${reason}.\n`;
+    };
+    if (!enabled.has(word)) return refuse('it is not in the whitelist');
+    if (WORDS_OF_ALL_TENANTS.has(word) && connection?.tenant?.readsEverything === false)
+      return refuse(NEEDS_READ_ACCESS);
     // Health checks use these two words. The others stay available for finding the cause.
     const service = status.service();
     const { servesReads, clients, reasons } = service;
@@ -103,16 +112,16 @@ export function createFourLetterWords(status: ProcessStatus): FourLetterWords {
     const text = isServing ? ANSWERS[word]?.(status, connection) : undefined;
     return text ?? always[word]?.(status, traceMask) ?? NOT_SERVING + (word === 'hash' ? '' : '\n');
   };
-  const reply = (word: string, connection: Connection | null, traceMask?: bigint) => {
+  const reply = (word: string, connection: Connection | null, traceMask?: bigint, from = '') => {
     if (word === TELNET_CLOSE) return '';
     if (!isFourLetterWord(word)) return null;
     if (word === 'stmk' && traceMask === undefined && enabled.has(word)) return undefined;
-    if (connection === null) return answer(word, null, traceMask);
+    if (connection === null) return answer(word, null, from, traceMask);
     const { traffic, context } = connection;
     // Counted around the answer: the asker sees itself with one packet received and none sent.
     traffic.packetsReceived++;
     context.traffic.packetsReceived++;
-    const text = answer(word, connection, traceMask);
+    const text = answer(word, connection, connection.remoteAddress, traceMask);
     if (typeof text !== 'string') return countedAtEnd(text, connection);
     countSent(connection);
     return text;

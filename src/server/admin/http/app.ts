@@ -15,6 +15,7 @@ import { checkHost, checkOrigin } from './guards.ts';
 import type { HttpHost } from './host.ts';
 import { metricsResponse, TEXT_FORMAT } from './prometheus.ts';
 import { send, sendJson } from './send.ts';
+import type { HttpSocket } from './socket.ts';
 
 export type App = Hono<{ Bindings: HttpBindings }>;
 
@@ -104,7 +105,8 @@ export function endpoints(consolePathOf: (name: string) => string): Endpoint[] {
 
 function readiness({ port: { status }, outgoing }: HttpCall): Response {
   const service = status.service();
-  if (!service.acceptsSessions) throw notServing(service);
+  // This is the answer to a probe, and no refusal.
+  if (!service.acceptsSessions) return sendJson(outgoing, notServing(service), 503);
   return sendJson(outgoing, { mode: status.mode() });
 }
 
@@ -161,5 +163,6 @@ function rejectOtherMethods(app: App): App {
 }
 
 function respond(outgoing: ServerResponse, error: HttpError): Response {
+  (outgoing.req.socket as unknown as HttpSocket).noteError(error);
   return sendJson(outgoing, error, error.status);
 }

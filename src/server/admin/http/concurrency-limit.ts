@@ -8,7 +8,6 @@ import type { ProcessStatus } from '../process-status.ts';
 export const RESERVE_SHARE: number = 1 / 4;
 export const FEW_OF_LOGIN = 8;
 export const FEW_OF_ADDRESS = 4;
-const REJECTED = 'HTTP request rejected: too many requests or sessions';
 
 /** Whom an item counts against. */
 export interface Holder {
@@ -38,7 +37,7 @@ export class ConcurrencyLimit<T> {
     if (!this.admits(holder)) {
       const { name, max: limit } = this;
       this.refused++;
-      this.status.clients?.context.rejectionLog.log(REJECTED, holder.address, { name, limit });
+      this.status.refusalLog.note('http-requests-full', holder.address, { name, limit }, name);
       return false;
     }
     this.holders.set(item, holder);

@@ -137,7 +137,7 @@ export class HttpPorts implements HttpControl {
   private accept(name: PortName, stream: Stream): StreamHandler | null {
     const { streams, status } = this;
     if (status === null) return null;
-    if (streams.size >= CONNECTIONS_MAX) this.makeRoom();
+    if (streams.size >= CONNECTIONS_MAX) this.makeRoom(status);
     streams.add(stream);
     this.service ??= this.load(status);
     const ready = this.service.then((service) => {
@@ -162,12 +162,13 @@ export class HttpPorts implements HttpControl {
   }
 
   /** Idle connections must not lock out a health probe. A request that is cut off may be resent. */
-  private makeRoom(): void {
+  private makeRoom({ refusalLog }: ProcessStatus): void {
     const { streams, connections } = this;
     const idle = [...streams].filter((stream) => !connections.get(stream)?.isWorking);
     const oldest = oldestOfBusiestAddress(idle.length > 0 ? idle : streams);
     if (oldest === undefined) return;
     streams.delete(oldest);
+    refusalLog.note('http-connections-full', oldest.remoteAddress, { limit: CONNECTIONS_MAX });
     oldest.destroy();
   }
 

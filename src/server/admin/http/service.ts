@@ -33,7 +33,7 @@ export function createService(
   };
   return {
     accept: (port, stream) => {
-      const socket = new HttpSocket(stream, idleTimeoutMs);
+      const socket = new HttpSocket(stream, idleTimeoutMs, host.status.refusalLog);
       servers[port]?.emit('connection', socket);
       return socket;
     },
@@ -47,7 +47,7 @@ function serverOf(app: App): Server {
       const socket = request.socket as unknown as HttpSocket;
       response.setHeader('x-content-type-options', 'nosniff');
       response.setHeader('cache-control', 'no-store');
-      if (socket.responses.length >= PIPELINED_MAX) socket.destroy();
+      if (socket.responses.length >= PIPELINED_MAX) socket.closeFor('http-pipeline-full');
       else socket.enqueue(response, () => void handle(app, request, response));
     },
   );
@@ -78,6 +78,7 @@ function rejectMalformed(cause: NodeJS.ErrnoException, socket: Duplex): void {
     cause.code === 'HPE_HEADER_OVERFLOW'
       ? new HttpError(431, 'tooLarge', 'the URL and headers exceed 16 KiB')
       : badRequest('malformed HTTP request');
+  (socket as HttpSocket).noteError(error, true);
   const head = `HTTP/1.1 ${error.status} ${STATUS_CODES[error.status]}\r\nconnection: close`;
   socket.end(`${head}\r\ncontent-type: application/json\r\n\r\n${JSON.stringify(error)}`);
 }

@@ -18,7 +18,13 @@ function newPool() {
     clearInterval(turns);
     for (const { stream } of server.context.connections) stream.destroy();
   });
-  const status = { phase: 'running', clients: server.port, serving: () => true, measure() {} };
+  const status = {
+    phase: 'running',
+    clients: server.port,
+    refusalLog: server.context.refusalLog,
+    serving: () => true,
+    measure() {},
+  };
   const config = { maxClientCnxns: 0, http: { admin: null } };
   const pool = new SessionPool({ status, config } as unknown as HttpHost);
   return (principal: Principal) => pool.use(principal, async (session) => session);

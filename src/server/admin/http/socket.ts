@@ -3,6 +3,9 @@ import type { ServerResponse } from 'node:http';
 import { Duplex } from 'node:stream';
 import { setImmediate, setTimeout as sleep } from 'node:timers/promises';
 import type { Stream } from '../../../common/io/network.ts';
+import type { RefusalLog } from '../../refusals/log.ts';
+import type { RefusalCode } from '../../refusals/reasons.ts';
+import type { HttpError } from './errors.ts';
 import type { HttpConnection } from './host.ts';
 
 /** Every response begins with these bytes, so they can be sent before its status is known. */
@@ -19,6 +22,8 @@ const PROBE_FROM_MS = 100;
 const PROBE_PAUSES_MS = [1, 20, 100, 400, 1_500, 3_000, 5_000, 10_000, 10_000];
 /** Enough for a reset to cross a local network. */
 const PROBES_BEFORE_WRITE = 3;
+/** With these the server turns a caller away. Other errors are the results of operations. */
+const REFUSING_STATUSES = [401, 403, 413, 429, 431, 503];
 
 /** Presents a `Stream` to `node:http`, so that HTTPS shares the TLS code of the client port. */
 export class HttpSocket extends Duplex implements HttpConnection {
@@ -27,6 +32,7 @@ export class HttpSocket extends Duplex implements HttpConnection {
   readonly responses: ServerResponse[] = [];
   /** Output and complete headers restart it, so a request that trickles in times out too. */
   private readonly timer: NodeJS.Timeout | undefined;
+  private readonly refusalLog: RefusalLog;
   private readonly aborter = new AbortController();
   private isInputEnded = false;
   /** When the running request has called `detectDeparture`, if it has. */
@@ -39,8 +45,9 @@ export class HttpSocket extends Duplex implements HttpConnection {
   private hasProgressed = false;
   private onWritten: (() => void) | null = null;
 
-  constructor(stream: Stream, idleTimeoutMs: number) {
+  constructor(stream: Stream, idleTimeoutMs: number, refusalLog: RefusalLog) {
     super();
+    this.refusalLog = refusalLog;
     this.stream = stream;
     // Each waiting request adds listeners, and their number is limited.
     setMaxListeners(0, this, this.signal);
@@ -85,6 +92,21 @@ export class HttpSocket extends Duplex implements HttpConnection {
     this.detectsSinceMs = performance.now();
     if (this.isInputEnded) this.probeAfter(PROBE_FROM_MS);
     return this.signal;
+  }
+
+  /** Logs the error of a response, if it is a refusal. Its message may quote the request. */
+  noteError(
+    { status, code }: HttpError,
+    isRefusal: boolean = REFUSING_STATUSES.includes(status),
+  ): void {
+    if (isRefusal)
+      this.refusalLog.note('http-refused', this.stream.remoteAddress, { status, reason: code });
+  }
+
+  /** Closes the connection, and logs why. */
+  closeFor(code: RefusalCode): void {
+    if (!this.destroyed) this.refusalLog.note(code, this.stream.remoteAddress);
+    this.destroy();
   }
 
   /** A step of the running request has finished. */
@@ -144,6 +166,7 @@ export class HttpSocket extends Duplex implements HttpConnection {
   /** Callers resend a request whose connection closes without a response, even a write. */
   private onIdle(): void {
     if (this.isWorking) this.timer?.refresh();
+    else if (this.responses.length > 0) this.closeFor('http-stalled');
     else this.destroy();
   }
 

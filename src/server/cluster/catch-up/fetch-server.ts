@@ -139,7 +139,7 @@ class FetchRequestHandler implements FrameHandler {
 
   onFrame(type: number, payload: Reader): void {
     if (type !== FrameType.fetch || this.isBusy) {
-      this.frames.destroy();
+      this.frames.drop('peer-invalid-frame');
       return;
     }
     this.isBusy = true;
@@ -348,6 +348,8 @@ class FetchRequestHandler implements FrameHandler {
   private resetTimeout(): void {
     this.stopWaiting?.();
     if (this.isClosed) return;
-    this.stopWaiting = this.source.clock.after(this.source.idleMs, () => this.frames.destroy());
+    this.stopWaiting = this.source.clock.after(this.source.idleMs, () =>
+      this.frames.drop('peer-silent'),
+    );
   }
 }

@@ -21,13 +21,14 @@ export function serveLogPins(listener: PeerListener, source: LogPinSource): () =
   const connections = new Set<FrameStream>();
   listener.serve(Purpose.logPin, (hello, frames) => {
     connections.add(frames);
-    const wait = (): (() => void) => source.clock.after(source.idleMs, () => frames.destroy());
+    const wait = (): (() => void) =>
+      source.clock.after(source.idleMs, () => frames.drop('peer-silent'));
     let stopWaiting = wait();
     let release: (() => void) | null = null;
     return {
       onFrame: (type, payload) => {
         if (type !== FrameType.logPin) {
-          frames.destroy();
+          frames.drop('peer-invalid-frame');
           return;
         }
         const slot = payload.f64();

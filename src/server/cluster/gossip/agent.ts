@@ -19,6 +19,7 @@ import type { MemberChange, MemberChangeKind } from '../../../core/gossip/output
 import type { Entry } from '../../../core/paxos/entry.ts';
 import type { Membership } from '../../../core/state/membership.ts';
 import type { GossipConfig, ServerConfig } from '../../config/server-config.ts';
+import { RefusalLog } from '../../refusals/log.ts';
 import type { ReplicaHooks } from '../../replica/hooks.ts';
 import type { Replica } from '../../replica/replica.ts';
 import type { EventLoopTurn } from '../../replica/turn.ts';
@@ -277,9 +278,10 @@ export class GossipAgent {
     if (datagrams === undefined) throw new Error('UDP is not available in this process');
     const nowMs = () => clock.monotonicMs();
     const timeouts = new PeerTimeouts(this.options.config.timeouts, nowMs);
+    const refusalLog = new RefusalLog(clock, logger);
     const driver: GossipDriver = new GossipDriver({
       // Gossip encrypts its own packets and streams.
-      io: { network, checksums, turn: this.turn, logger, nowMs, timeouts },
+      io: { network, checksums, turn: this.turn, logger, nowMs, timeouts, refusalLog },
       clock,
       datagrams,
       secrets,

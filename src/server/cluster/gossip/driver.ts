@@ -290,7 +290,12 @@ export class GossipDriver implements Flushable {
     if (running === null || this.isSaving) return;
     this.packetsReceived += 1;
     const frame = running.frames.openPacket(bytes);
-    if (frame === null) return;
+    if (frame === null) {
+      this.options.io.refusalLog.note('gossip-dropped', from.host, {
+        reason: running.frames.lastDrop,
+      });
+      return;
+    }
     if (frame.message.type === 'ack') this.timeAck(frame.from, frame.message.number);
     this.step((gossip) => gossip.receive(frame.from, frame.message, addressText(from)));
   }

@@ -37,6 +37,8 @@ export interface GossipFrameCodecOptions {
 /** Encodes and decodes messages, and counts the incoming data that is dropped. */
 export class GossipFrameCodec {
   readonly dropped: Record<FrameDropReason, number> = { ...NO_DROPS };
+  /** Why the latest packet or frame was dropped. */
+  lastDrop: FrameDropReason | null = null;
   private readonly options: GossipFrameCodecOptions;
   private readonly cluster: number;
   private readonly replays = new ReplayDetector();
@@ -101,6 +103,7 @@ export class GossipFrameCodec {
 
   drop(reason: FrameDropReason): null {
     this.dropped[reason] += 1;
+    this.lastDrop = reason;
     return null;
   }
 

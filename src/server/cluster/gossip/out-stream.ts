@@ -90,8 +90,10 @@ export class OutStream implements FrameHandler {
     this.usedMs = this.options.io.nowMs();
     if (this.isInTransit(message)) return;
     // Disconnect a peer that does not read. It requests the missing entries when it recovers.
-    if (this.waitingBytes > GOSSIP_STREAM_BYTES_MAX) this.close();
-    else if (this.challenge === null) {
+    if (this.waitingBytes > GOSSIP_STREAM_BYTES_MAX) {
+      this.options.io.refusalLog.note('peer-not-reading', this.options.address.host);
+      this.close();
+    } else if (this.challenge === null) {
       this.queue.push(message);
       this.queuedBytes += frameBytes(message);
     } else this.write(message);

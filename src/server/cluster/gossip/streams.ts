@@ -109,12 +109,15 @@ export class GossipStreams {
   }
 
   private accept(stream: Stream): StreamHandler | null {
-    if (this.known.size >= INCOMING_MAX) return null;
+    if (this.known.size >= INCOMING_MAX) {
+      this.options.io.refusalLog.note('peer-port-full', stream.remoteAddress);
+      return null;
+    }
     // Evict one, so that connections that never authenticate cannot block the others. Choose at
     // random: evicting the oldest would leave a distant peer no time to authenticate during a
     // flood.
     if (this.unauthenticated.size >= UNAUTHENTICATED_MAX)
-      this.prng.pick([...this.unauthenticated]).destroy();
+      this.prng.pick([...this.unauthenticated]).drop('peer-port-full');
     const { io, secrets, frames, receive } = this.options;
     const challenge = secrets.randomBytes(CHALLENGE_BYTES);
     const opened: FrameStream = new FrameStream(stream, io, {
@@ -132,7 +135,7 @@ export class GossipStreams {
         this.known.add(opened);
         opened.trust();
       },
-      onRefused: () => opened.destroy(),
+      onRefused: () => opened.drop('gossip-dropped', { reason: frames.lastDrop }),
       onClose: () => handler.onClose(),
       receive,
     });
@@ -178,10 +181,11 @@ export class GossipStreams {
     const readMs = nowMs - stalledMs;
     for (const frames of [...this.unauthenticated]) {
       const caller = { host: frames.stream.remoteAddress, port: 0 };
-      if (timeouts.hasExpired('hello', caller, readMs - frames.heardMs)) frames.destroy();
+      if (timeouts.hasExpired('hello', caller, readMs - frames.heardMs))
+        frames.drop('peer-unidentified');
     }
     for (const stream of [...this.known]) {
-      if (readMs - stream.heardMs > gossipSilenceMs) stream.destroy();
+      if (readMs - stream.heardMs > gossipSilenceMs) stream.drop('peer-silent');
     }
   }
 }

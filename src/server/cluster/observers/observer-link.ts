@@ -86,6 +86,11 @@ export class ObserverLink implements FrameHandler, RelayedObserver {
     this.options.frames.destroy();
   }
 
+  /** Sends the observer to another server. */
+  dismiss(reason: string): void {
+    this.options.frames.drop('peer-dismissed', { server: this.options.hello.serverId, reason });
+  }
+
   /** Sends the decided entries that the observer lacks, as fast as it reads them. */
   push(): void {
     const { frames, tail } = this.options;
@@ -114,7 +119,7 @@ export class ObserverLink implements FrameHandler, RelayedObserver {
     if (wasStalled || this.isPaused) return;
     const { timeouts, hello } = this.options;
     if (timeouts.hasExpired('linkSilence', hello.serverId, nowMs - frames.heardMs))
-      frames.destroy();
+      frames.drop('peer-silent', { server: hello.serverId });
   }
 
   onFrame(type: number, payload: Reader): void {

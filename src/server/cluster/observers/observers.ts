@@ -151,7 +151,7 @@ export class ObserverMaster {
     for (const { serverId, reportedAtMs } of this.writes.values())
       if (nowMs - reportedAtMs > LATER_WRITE_KEPT_MS) this.writes.delete(serverId);
     for (const link of [...this.links.values()]) {
-      if (this.unavailableReason !== null) link.close();
+      if (this.unavailableReason !== null) link.dismiss(this.unavailableReason);
       else link.check(nowMs, wasStalled);
     }
   }

@@ -191,15 +191,14 @@ export class TestWorld {
     isReceiving: false,
   };
   readonly warnings: unknown[] = [];
+  private readonly logger = {
+    ...silentLogger,
+    warn: ({ reason }: { readonly reason?: unknown }): void => void this.warnings.push(reason),
+  };
   readonly io: Omit<PeerIo, 'network' | 'turn'> = {
     checksums: NO_CHECKSUMS,
-    logger: {
-      ...silentLogger,
-      warn: ({ reason }: { readonly reason?: unknown }) => {
-        this.warnings.push(reason);
-      },
-    },
-    ...peerTime(() => this.clock.monotonicMs()),
+    logger: this.logger,
+    ...peerTime(() => this.clock.monotonicMs(), this.logger),
   };
   readonly voters: TestVoter[];
 

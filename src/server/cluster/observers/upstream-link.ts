@@ -1,6 +1,7 @@
 import type { Anchor } from '../../../common/base/anchor.ts';
 import type { Reader } from '../../../common/base/reader.ts';
 import type { Clock } from '../../../common/io/clock.ts';
+import type { Peer } from '../../../common/io/network.ts';
 import { serverOfTag } from '../../../common/protocol/server-id.ts';
 import type { SessionReport } from '../../../core/liveness/messages.ts';
 import { type Ballot, NO_BALLOT } from '../../../core/paxos/ballot.ts';
@@ -9,7 +10,7 @@ import { dialLink } from '../transport/dial-link.ts';
 import { inFrames, putReport, takeBallot } from '../transport/fields.ts';
 import { type FrameHandler, type FrameStream, FrameType } from '../transport/frames.ts';
 import { type Hello, Purpose } from '../transport/hello.ts';
-import { logRefusal, type PeerIo } from '../transport/listener.ts';
+import { noteRefusedBy, type PeerIo } from '../transport/listener.ts';
 import { OutageEndDetector } from '../transport/outage.ts';
 import type { PeerAddress } from '../transport/peers.ts';
 import { PathProbes } from './path-probes.ts';
@@ -58,6 +59,7 @@ export class UpstreamLink implements FrameHandler {
   ballot: Ballot = NO_BALLOT;
   frames: FrameStream | null = null;
   private readonly io: PeerIo;
+  private readonly address: Peer;
   private readonly listener: UpstreamListener | null;
   private refusal: string | null = null;
   private greetedAtMs = 0;
@@ -83,6 +85,7 @@ export class UpstreamLink implements FrameHandler {
     this.listener = listener;
     const { serverId: toServerId, addresses } = member;
     const address = addresses[attempt % addresses.length] ?? { host: '', port: 0 };
+    this.address = address;
     const purpose = Purpose.observing;
     const hello = { ...options.hello, purpose, toServerId };
     const taken = (frames: FrameStream): FrameHandler => {
@@ -119,7 +122,8 @@ export class UpstreamLink implements FrameHandler {
     const { timeouts } = this.io;
     const silentMs = nowMs - frames.heardMs;
     this.isOverdue = silentMs > timeouts.configured.upstreamSilence.normalMs;
-    if (timeouts.hasExpired('upstreamSilence', this.member.serverId, silentMs)) frames.destroy();
+    if (timeouts.hasExpired('upstreamSilence', this.member.serverId, silentMs))
+      frames.drop('peer-silent', { server: this.member.serverId });
     else this.outages?.check(nowMs);
   }
 
@@ -250,10 +254,8 @@ export class UpstreamLink implements FrameHandler {
     this.isOver = true;
     const { serverId } = this.member;
     const { refusal } = this;
-    if (refusal !== null && this.listener !== null) {
-      const fields = { server: serverId, reason: refusal };
-      logRefusal(this.io.logger, fields, 'connection rejected by peer');
-    }
+    if (refusal !== null && this.listener !== null)
+      noteRefusedBy(this.io, this.address, serverId, refusal);
     this.listener?.onGone(this);
   }
 }

@@ -288,7 +288,7 @@ export class Upstream implements PeerPort, UpstreamListener {
         return;
       }
       default:
-        link.frames?.destroy();
+        link.frames?.drop('peer-invalid-frame');
     }
   }
 

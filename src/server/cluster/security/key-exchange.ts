@@ -120,7 +120,10 @@ export class GossipKeyExchange {
     if (this.subscribers.size >= SUBSCRIBERS_MAX) return 'too many subscribers to gossip keys';
     this.subscribers.add(frames);
     this.send(frames);
-    return { onFrame: () => frames.destroy(), onClose: () => this.subscribers.delete(frames) };
+    return {
+      onFrame: () => frames.drop('peer-invalid-frame'),
+      onClose: () => this.subscribers.delete(frames),
+    };
   }
 
   private announce(isKeepalive: boolean): void {

@@ -1,7 +1,6 @@
 import { assert } from '../../../common/base/assert.ts';
 import type { Ciphers } from '../../../common/io/ciphers.ts';
 import type { Clock } from '../../../common/io/clock.ts';
-import { LogRateLimiter } from '../../../common/io/log-rate-limiter.ts';
 import type { Logger } from '../../../common/io/logger.ts';
 import type { Network, Stream } from '../../../common/io/network.ts';
 import type { Secrets } from '../../../common/io/secrets.ts';
@@ -14,6 +13,7 @@ import type { NamedServer } from '../../../common/protocol/ensemble-text.ts';
 import { isWildcardHost } from '../../../common/protocol/server-line.ts';
 import type { Membership } from '../../../core/state/membership.ts';
 import type { ServerConfig } from '../../config/server-config.ts';
+import { RefusalLog } from '../../refusals/log.ts';
 import { HOST_REFUSAL } from '../transport/auth-failure-tracker.ts';
 import type { Hello } from '../transport/hello.ts';
 import type { KeyFile } from '../transport/key-file.ts';
@@ -28,7 +28,6 @@ import {
 import { KeyRing } from './key-ring.ts';
 import { NewCredentialsCheck } from './new-credentials-check.ts';
 
-const LOG_EVERY_MS = 10_000;
 /** The key that stands for plaintext. */
 const PLAIN = new Uint8Array(0);
 
@@ -57,7 +56,7 @@ export class PeerSecurity implements PeerAuthorizer, QuorumPeers {
   private readonly io: PeerSecurityIo;
   private readonly isDialled: boolean;
   private readonly ring: KeyRing;
-  private readonly warnings: LogRateLimiter;
+  private readonly refusalLog: RefusalLog;
   private readonly listeners = new Set<KeyListener>();
   /** Null until `start`. A take-over tries its credentials before that. */
   private configured: ConfiguredServers | null = null;
@@ -71,7 +70,7 @@ export class PeerSecurity implements PeerAuthorizer, QuorumPeers {
     this.io = io;
     this.isDialled = [config.quorumTls, config.quorumAuth].some((layer) => layer?.isDialled);
     this.ring = new KeyRing(io.clock, io.secrets);
-    this.warnings = new LogRateLimiter(io.clock, LOG_EVERY_MS);
+    this.refusalLog = new RefusalLog(io.clock, io.logger);
     io.security.setPeers(this);
     io.keyFile?.onKeys(() => this.notify());
   }
@@ -128,11 +127,7 @@ export class PeerSecurity implements PeerAuthorizer, QuorumPeers {
       },
       isDialled: isForced || quorumAuth.isDialled,
       isRequired: quorumAuth.isRequired,
-      onFailure: (peer, reason) => {
-        const suppressed = this.warnings.ask();
-        if (suppressed === null) return;
-        this.io.logger.warn({ peer, reason, suppressed }, 'quorum authentication failed');
-      },
+      onFailure: (peer, reason) => this.refusalLog.note('peer-auth-failed', peer, { reason }),
     });
   }
 

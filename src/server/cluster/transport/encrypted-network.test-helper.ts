@@ -3,6 +3,7 @@ import type { Network } from '../../../common/io/network.ts';
 import { NodeChecksums } from '../../../common/io/node/checksums.ts';
 import { NodeCiphers } from '../../../common/io/node/crypto/ciphers.ts';
 import { NodeSecrets } from '../../../common/io/node/crypto/secrets.ts';
+import { RefusalLog } from '../../refusals/log.ts';
 import { EncryptedNetwork } from './encrypted-network.ts';
 
 /** The network of a server whose file has these keys. */
@@ -13,9 +14,8 @@ export function encryptedWith(
 ): EncryptedNetwork {
   return new EncryptedNetwork({
     network,
-    logger,
     keys,
-    nowMs: () => 0,
+    refusalLog: new RefusalLog({ monotonicMs: () => 0 }, logger),
     ciphers: new NodeCiphers(),
     checksums: new NodeChecksums(),
     secrets: new NodeSecrets(),

@@ -1,6 +1,5 @@
 import type { Checksums } from '../../../common/io/checksums.ts';
 import type { Ciphers } from '../../../common/io/ciphers.ts';
-import type { Logger } from '../../../common/io/logger.ts';
 import type {
   Listener,
   ListenOptions,
@@ -10,6 +9,8 @@ import type {
   StreamHandler,
 } from '../../../common/io/network.ts';
 import type { Secrets } from '../../../common/io/secrets.ts';
+import type { RefusalLog } from '../../refusals/log.ts';
+import type { RefusalCode } from '../../refusals/reasons.ts';
 import { KEY_REFUSAL } from './auth-failure-tracker.ts';
 import {
   EncryptedStream,
@@ -18,14 +19,11 @@ import {
 } from './encrypted-stream.ts';
 import { refusalFrame } from './frames.ts';
 
-/** The minimum time between log messages, so that repeated attempts cannot flood the log. */
-const SILENCE_MS = 60_000;
-
-const FAILURE_MESSAGES: Readonly<Record<EncryptionFailure, string>> = {
-  plain: 'rejected unencrypted connection: peer has no gossip.keyFile',
-  wrongKey: 'rejected connection: peer has a different gossip.keyFile',
-  refused: 'encryption key rejected by peer; use the same gossip.keyFile on all servers',
-  silent: 'peer did not answer the encryption handshake; it may have no gossip.keyFile',
+const REFUSALS: Readonly<Record<EncryptionFailure, RefusalCode>> = {
+  plain: 'peer-unencrypted',
+  wrongKey: 'peer-wrong-key',
+  refused: 'key-refused-by-peer',
+  silent: 'key-unanswered',
 };
 
 export interface EncryptedNetworkOptions {
@@ -33,8 +31,7 @@ export interface EncryptedNetworkOptions {
   readonly ciphers: Ciphers;
   readonly checksums: Checksums;
   readonly secrets: Secrets;
-  readonly logger: Logger;
-  readonly nowMs: () => number;
+  readonly refusalLog: RefusalLog;
   /**
    * The first key encrypts, and all keys decrypt. An empty key means no encryption: in first place
    * it makes outgoing connections plaintext, and in any place it allows incoming plaintext.
@@ -47,11 +44,10 @@ export class EncryptedNetwork implements Network {
   private readonly options: EncryptedNetworkOptions;
   private readonly context: EncryptionContext;
   private readonly streams = new Set<EncryptedStream>();
-  private readonly quietUntilMs = new Map<EncryptionFailure, number>();
   private keys: readonly Uint8Array[];
 
   constructor(options: EncryptedNetworkOptions) {
-    const { ciphers, secrets, checksums, keys } = options;
+    const { ciphers, secrets, checksums, keys, refusalLog } = options;
     this.options = options;
     this.keys = keys;
     this.context = {
@@ -59,7 +55,8 @@ export class EncryptedNetwork implements Network {
       secrets,
       keys: () => this.keys,
       refusal: refusalFrame(checksums, KEY_REFUSAL),
-      onFailure: (failure, stream) => this.logFailure(failure, stream),
+      onFailure: (failure, { remoteAddress, remotePort: port }) =>
+        refusalLog.note(REFUSALS[failure], remoteAddress, { port }),
       onClose: (stream) => this.streams.delete(stream),
     };
   }
@@ -69,7 +66,9 @@ export class EncryptedNetwork implements Network {
     this.keys = keys;
     const names = new Set(keys.map(nameOf));
     for (const stream of [...this.streams]) {
-      if (stream.key !== null && !names.has(nameOf(stream.key))) stream.destroy();
+      if (stream.key === null || names.has(nameOf(stream.key))) continue;
+      this.options.refusalLog.note('peer-key-removed', stream.remoteAddress);
+      stream.destroy();
     }
   }
 
@@ -102,13 +101,6 @@ export class EncryptedNetwork implements Network {
       return encrypted;
     };
     return this.options.network.connect(peer, begin, failed, reached);
-  }
-
-  private logFailure(failure: EncryptionFailure, { remoteAddress, remotePort }: Stream): void {
-    const nowMs = this.options.nowMs();
-    if (nowMs < (this.quietUntilMs.get(failure) ?? 0)) return;
-    this.quietUntilMs.set(failure, nowMs + SILENCE_MS);
-    this.options.logger.warn({ from: remoteAddress, port: remotePort }, FAILURE_MESSAGES[failure]);
   }
 }
 

@@ -10,8 +10,11 @@ import { DecodeError, Reader } from '../../../common/base/reader.ts';
 import { SlabAllocator } from '../../../common/base/slab.ts';
 import { Writer } from '../../../common/base/writer.ts';
 import type { Checksums } from '../../../common/io/checksums.ts';
+import type { LogFields } from '../../../common/io/logger.ts';
 import type { Stream, StreamHandler } from '../../../common/io/network.ts';
 import type { Message } from '../../../core/paxos/messages.ts';
+import type { RefusalLog } from '../../refusals/log.ts';
+import type { RefusalCode } from '../../refusals/reasons.ts';
 import type { EventLoopTurn, Flushable } from '../../replica/turn.ts';
 import { decodeAndVerify } from './long-message.ts';
 
@@ -136,6 +139,9 @@ export class FrameStream implements StreamHandler, Flushable {
   isDestroyed = false;
   private readonly checksums: Checksums;
   private readonly turn: EventLoopTurn;
+  private readonly refusalLog: RefusalLog;
+  /** What an invalid frame means. Before a valid one, another protocol may be calling. */
+  private invalidFrame: RefusalCode = 'not-a-peer';
   private frameBytesMax = GREETING_BYTES_MAX;
   private writer = new Writer(BUFFER_BYTES);
   /** The output buffer that the socket is still sending. */
@@ -170,12 +176,18 @@ export class FrameStream implements StreamHandler, Flushable {
 
   constructor(
     stream: Stream,
-    options: { checksums: Checksums; turn: EventLoopTurn; nowMs: () => number },
+    options: {
+      checksums: Checksums;
+      turn: EventLoopTurn;
+      nowMs: () => number;
+      refusalLog: RefusalLog;
+    },
     handler: FrameHandler,
   ) {
     this.stream = stream;
     this.checksums = options.checksums;
     this.turn = options.turn;
+    this.refusalLog = options.refusalLog;
     this.now = options.nowMs;
     this.heardMs = options.nowMs();
     this.handler = handler;
@@ -225,7 +237,7 @@ export class FrameStream implements StreamHandler, Flushable {
     const { writer, checksums, crcEnd } = this;
     complete(writer, this.frameAt, checksums.crc32(writer.bytes, crcEnd, writer.at, this.crc));
     // Disconnect a peer that does not read, instead of buffering without limit.
-    if (this.bufferedBytes > PEER_OUTPUT_BYTES_MAX) this.destroy();
+    if (this.bufferedBytes > PEER_OUTPUT_BYTES_MAX) this.drop('peer-not-reading');
     else this.markDirty();
   }
 
@@ -252,6 +264,13 @@ export class FrameStream implements StreamHandler, Flushable {
     this.markDirty();
   }
 
+  /** Closes the connection because of the peer, and logs why. */
+  drop(code: RefusalCode, fields?: LogFields): void {
+    if (!this.isClosed) this.refusalLog.note(code, this.stream.remoteAddress, fields);
+    this.destroy();
+  }
+
+  /** Closes a connection that this side no longer needs. */
   destroy(): void {
     if (this.isClosed) return;
     this.isDestroyed = true;
@@ -332,7 +351,7 @@ export class FrameStream implements StreamHandler, Flushable {
   private beginBody(): void {
     const length = this.headerView.getUint32(0);
     if (length < 1 || length > this.frameBytesMax) {
-      this.destroy();
+      this.drop(this.invalidFrame);
       return;
     }
     if (length >= POOLED_BYTES_MIN && this.handler.poolsFrames === true) {
@@ -355,12 +374,13 @@ export class FrameStream implements StreamHandler, Flushable {
     try {
       if (type === FrameType.message && buffer !== undefined && handler.onLongMessage !== undefined)
         handler.onLongMessage(decodeAndVerify(checksums, reader, crc), buffer);
-      else if (checksums.crc32(body, 0, body.length, 0) !== crc) this.destroy();
+      else if (checksums.crc32(body, 0, body.length, 0) !== crc) this.drop(this.invalidFrame);
       else if (type !== FrameType.alive || reader.remaining > 0)
         handler.onFrame(type, reader, buffer);
+      this.invalidFrame = 'peer-invalid-frame';
     } catch (error) {
       if (!(error instanceof DecodeError)) throw error;
-      this.destroy();
+      this.drop(this.invalidFrame);
     }
   }
 

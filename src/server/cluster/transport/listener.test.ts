@@ -45,7 +45,7 @@ async function listening(greeting: Partial<Greeting> = {}, logger: Logger = sile
   };
   const turn = new EventLoopTurn(clock);
   const nowMs = (): number => clock.monotonicMs();
-  const io = { network, checksums: new NodeChecksums(), turn, logger, ...peerTime(nowMs) };
+  const io = { network, checksums: new NodeChecksums(), turn, logger, ...peerTime(nowMs, logger) };
   const listener = new PeerListener(io, 1, null);
   await listener.open(undefined, 1);
   const note = { clusterId: new Uint8Array(16), creatorId: 1, membershipText: '', genesis: null };

@@ -1,11 +1,13 @@
 import { sameBytes } from '../../../common/base/bytes.ts';
+import { addressText } from '../../../common/base/format.ts';
 import { Prng } from '../../../common/base/prng.ts';
 import type { Reader } from '../../../common/base/reader.ts';
 import type { Checksums } from '../../../common/io/checksums.ts';
 import { ListenerSet } from '../../../common/io/listener-set.ts';
 import type { Logger } from '../../../common/io/logger.ts';
-import type { ListenOptions, Network, Stream } from '../../../common/io/network.ts';
+import type { ListenOptions, Network, Peer, Stream } from '../../../common/io/network.ts';
 import { LEVEL_WRITTEN_MIN } from '../../../core/state/ensemble.ts';
+import type { RefusalLog } from '../../refusals/log.ts';
 import type { EventLoopTurn } from '../../replica/turn.ts';
 import type { AuthFailureTracker } from './auth-failure-tracker.ts';
 import { type FrameHandler, FrameStream, FrameType } from './frames.ts';
@@ -59,6 +61,7 @@ export interface PeerIo {
   readonly checksums: Checksums;
   readonly turn: EventLoopTurn;
   readonly logger: Logger;
+  readonly refusalLog: RefusalLog;
   readonly nowMs: () => number;
   readonly timeouts: PeerTimeouts;
   readonly authFailures?: AuthFailureTracker;
@@ -81,19 +84,11 @@ export function refuseForeign(hello: Hello, clusterId: Uint8Array): string | nul
 const TOO_OLD =
   'the caller runs a release that is too old for a rolling upgrade: stop all servers, install the new version on each, and start them';
 
-/** Logs `NOT_READY` as info, because it is normal while a server starts or stops. */
-export function logRefusal(
-  logger: Logger,
-  fields: { readonly reason: string; readonly server: number; readonly from?: string },
-  message: string,
-): void {
-  if (fields.reason === NOT_READY) logger.info(fields, message);
-  else logger.warn(fields, message);
+/** Logs a `refused` frame from a peer. `NOT_READY` is normal while a server starts or stops. */
+export function noteRefusedBy(io: PeerIo, address: Peer, server: number, reason: string): void {
+  const code = reason === NOT_READY ? 'peer-not-ready' : 'refused-by-peer';
+  io.refusalLog.note(code, addressText(address), { server, reason }, undefined, `${server}`);
 }
-
-const LOG_EVERY_MS = 60_000;
-/** Bounded, because unknown callers can cause any number of distinct reasons. */
-const LOGGED_REASONS_MAX = 64;
 
 /** The most connections that may be open without an accepted hello. */
 const UNIDENTIFIED_MAX = 64;
@@ -114,8 +109,6 @@ export class PeerListener {
   /** The other connections, each with its hello. */
   private readonly known = new Map<FrameStream, Greeting>();
   private readonly prng = new Prng(1);
-  /** When each recently logged refusal may be logged again. */
-  private readonly quietUntilMs = new Map<string, number>();
   private readonly sockets: ListenerSet;
 
   /** `authorizer` is null if callers have no credentials, because quorum TLS and SASL are off. */
@@ -156,7 +149,8 @@ export class PeerListener {
     const nowMs = this.io.nowMs();
     for (const frames of this.unidentified) {
       const caller = { host: frames.stream.remoteAddress, port: 0 };
-      if (this.io.timeouts.hasExpired('hello', caller, nowMs - frames.heardMs)) frames.destroy();
+      if (this.io.timeouts.hasExpired('hello', caller, nowMs - frames.heardMs))
+        frames.drop('peer-unidentified');
     }
   }
 
@@ -167,8 +161,10 @@ export class PeerListener {
   reauthorize(): void {
     for (const [frames, hello] of this.known) {
       const { stream } = frames;
-      if ((this.authorize(hello, stream) ?? this.refuseData(hello, stream)) !== null)
-        frames.destroy();
+      const reason = this.authorize(hello, stream) ?? this.refuseData(hello, stream);
+      if (reason === null) continue;
+      this.noteRefused(stream, hello.serverId, reason);
+      frames.destroy();
     }
   }
 
@@ -191,7 +187,7 @@ export class PeerListener {
     // Evict one, so that silent connections cannot lock out real peers. Pick at random: if a
     // thousand distant observers keep reconnecting, evicting the oldest lets none finish its hello.
     if (this.unidentified.size >= UNIDENTIFIED_MAX)
-      this.prng.pick([...this.unidentified]).destroy();
+      this.prng.pick([...this.unidentified]).drop('peer-port-full');
     const frames: FrameStream = new FrameStream(stream, this.io, {
       onFrame: (type, payload) => this.greet(frames, type, payload),
       onClose: () => this.unidentified.delete(frames),
@@ -202,7 +198,7 @@ export class PeerListener {
 
   private greet(frames: FrameStream, type: number, payload: Reader): void {
     if (type !== FrameType.hello) {
-      frames.destroy();
+      frames.drop('not-a-peer');
       return;
     }
     const hello = reachableAt(decodeHello(payload), frames.stream.remoteAddress);
@@ -219,7 +215,7 @@ export class PeerListener {
   }
 
   private expectNoFrame(frames: FrameStream): void {
-    frames.handler = { ...frames.handler, onFrame: () => frames.destroy() };
+    frames.handler = { ...frames.handler, onFrame: () => frames.drop('peer-unidentified') };
   }
 
   private dispatch(hello: Greeting, frames: FrameStream, refusal: string | null): void {
@@ -246,21 +242,15 @@ export class PeerListener {
       };
       return;
     }
-    this.logFailure(frames.stream.remoteAddress, hello.serverId, accepted);
+    this.noteRefused(frames.stream, hello.serverId, accepted);
     frames.begin(FrameType.refused).ustring(accepted);
     frames.end();
     frames.finish();
   }
 
-  /** Rate-limited, because a refused peer retries twice a second until the cause is fixed. */
-  private logFailure(from: string, server: number, reason: string): void {
-    const nowMs = this.io.nowMs();
-    const { quietUntilMs } = this;
-    for (const [known, untilMs] of quietUntilMs) if (nowMs >= untilMs) quietUntilMs.delete(known);
-    const what = `${server} ${reason}`;
-    if (quietUntilMs.has(what) || quietUntilMs.size >= LOGGED_REASONS_MAX) return;
-    quietUntilMs.set(what, nowMs + LOG_EVERY_MS);
-    logRefusal(this.io.logger, { from, server, reason }, 'rejected connection from peer');
+  private noteRefused({ remoteAddress }: Stream, server: number, reason: string): void {
+    const code = reason === NOT_READY ? 'peer-too-early' : 'peer-refused';
+    this.io.refusalLog.note(code, remoteAddress, { server, reason }, undefined, `${server}`);
   }
 
   /** Applies the purpose's row of `PURPOSES`. Null lets the caller in. */

@@ -17,13 +17,14 @@ function linkTo(hosts: readonly string[]) {
   const network = new NamedNetwork(clock);
   const said: string[] = [];
   const warned: unknown[] = [];
+  const logger = { ...silentLogger, warn: ({ reason }) => warned.push(reason) };
   const link = plainLink({
     io: {
       network,
       checksums: NO_CHECKSUMS,
       turn: new EventLoopTurn(clock),
-      logger: { ...silentLogger, warn: ({ reason }) => warned.push(reason) },
-      ...peerTime(() => clock.monotonicMs()),
+      logger,
+      ...peerTime(() => clock.monotonicMs(), logger),
     },
     clock,
     addresses: hosts.map((host) => ({ host, port: 2888 })),

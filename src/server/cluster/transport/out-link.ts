@@ -10,13 +10,11 @@ import { takeRest } from './fields.ts';
 import { type FrameHandler, type FrameStream, FrameType } from './frames.ts';
 import type { Welcome } from './gate.ts';
 import type { Hello } from './hello.ts';
-import { logRefusal, type PeerIo } from './listener.ts';
+import { noteRefusedBy, type PeerIo } from './listener.ts';
 import { OutageEndDetector } from './outage.ts';
 
 const RETRY_MS_MIN = 20;
 const RETRY_MS_MAX = 500;
-/** Enough for one reason per address, plus a few that change. */
-const REASONS_MAX = 8;
 /**
  * After this much silence, the network is probed for an outage. A keepalive is due every 500 ms.
  */
@@ -59,11 +57,6 @@ export class OutLink {
   /** Why the last connection was refused; null once one is accepted. */
   refusal: string | null = null;
   private readonly options: OutLinkOptions;
-  /**
-   * The reasons for refusals that have been logged, each once. Each address may give a different
-   * reason.
-   */
-  private readonly loggedReasons = new Set<string>();
   /** The connection that waits for the peer's welcome. */
   private dialled: FrameStream | null = null;
   /** The welcome of the connection that is being replaced, even if that has closed meanwhile. */
@@ -124,7 +117,8 @@ export class OutLink {
     const check = (name: 'welcome' | 'linkSilence', frames: FrameStream | null): void => {
       if (frames === null) return;
       const silentMs = nowMs - frames.heardMs;
-      if (timeouts.hasExpired(name, this.serverId, silentMs, leastMs)) frames.destroy();
+      if (timeouts.hasExpired(name, this.serverId, silentMs, leastMs))
+        frames.drop('peer-silent', { server: this.serverId });
     };
     check('welcome', this.dialled);
     check('linkSilence', this.frames);
@@ -241,7 +235,6 @@ export class OutLink {
     this.welcome = welcome;
     this.latest = welcome;
     this.refusal = null;
-    this.loggedReasons.clear();
     this.backoff.reset();
     this.frames = frames;
     this.outages = new OutageEndDetector({
@@ -265,11 +258,7 @@ export class OutLink {
   }
 
   private refuse(frames: FrameStream, address: Peer, reason: string): void {
-    const { io } = this.options;
-    if (!this.loggedReasons.has(reason) && this.loggedReasons.size < REASONS_MAX) {
-      this.loggedReasons.add(reason);
-      logRefusal(io.logger, { server: this.serverId, reason }, 'connection rejected by peer');
-    }
+    noteRefusedBy(this.options.io, address, this.serverId, reason);
     this.refusal = reason;
     this.noteRefusing(address);
     this.backoff.delay = RETRY_MS_MAX;

@@ -23,7 +23,7 @@ import { TlsContext } from '../../security/tls/tls-context.ts';
 import { TlsService } from '../../security/tls/tls-service.ts';
 import { authenticatedNetwork } from '../security/authenticated-network.ts';
 import { dial } from './dial.ts';
-import { EncryptedNetwork } from './encrypted-network.ts';
+import { encryptedWith } from './encrypted-network.test-helper.ts';
 import { FrameType } from './frames.ts';
 import type { AdmissionGate } from './gate.ts';
 import { Purpose, releaseOf } from './hello.ts';
@@ -214,15 +214,7 @@ async function tlsNetwork(clock: Clock): Promise<Network> {
 }
 
 function keyedNetwork(network: Network): Network {
-  const io = { ciphers: new NodeCiphers(), secrets: new NodeSecrets(), logger: silentLogger };
-  const keys = [new Uint8Array(32).fill(1)];
-  return new EncryptedNetwork({
-    ...io,
-    network,
-    checksums: new NodeChecksums(),
-    nowMs: () => 0,
-    keys,
-  });
+  return encryptedWith([new Uint8Array(32).fill(1)], network);
 }
 
 function saslNetwork(network: Network): Network {

@@ -117,7 +117,7 @@ export class PeerConnections implements PeerPort, Connections {
 
   /** Closes a peer's incoming connection. If it reconnects, it is checked again. */
   letGo(id: number): void {
-    this.incoming.get(id)?.frames.destroy();
+    this.incoming.get(id)?.frames.drop('peer-dismissed', { server: id });
   }
 
   /** Closes all connections, which discards what is queued on them. They are dialled again. */
@@ -399,7 +399,8 @@ export class PeerConnections implements PeerPort, Connections {
     for (const { frames, owner } of connections) {
       const isSame = owner !== undefined && sameBytes(owner, process);
       if (frames == null || isSame) continue;
-      if (nowMs() - frames.heardMs > timeouts.configured.linkSilence.normalMs) frames.destroy();
+      if (nowMs() - frames.heardMs > timeouts.configured.linkSilence.normalMs)
+        frames.drop('peer-silent', { server: serverId });
     }
   }
 
@@ -478,7 +479,8 @@ export class PeerConnections implements PeerPort, Connections {
     const leastMs = normalMs + Math.max(extraMs(), stallMarginMs);
     for (const [id, { frames }] of [...this.incoming]) {
       const silentMs = nowMs - frames.heardMs;
-      if (io.timeouts.hasExpired('linkSilence', id, silentMs, leastMs)) frames.destroy();
+      if (io.timeouts.hasExpired('linkSilence', id, silentMs, leastMs))
+        frames.drop('peer-silent', { server: id });
     }
     this.overdue.clear();
     for (const [id, link] of this.outgoing) {

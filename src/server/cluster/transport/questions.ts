@@ -86,7 +86,7 @@ export class PeerQuestions {
           expectedType = undefined;
           reply(payload);
         },
-        onClose: this.clock.after(openMsMax, () => frames.destroy()),
+        onClose: this.clock.after(openMsMax, () => frames.drop('peer-silent')),
       };
     });
   }

@@ -17,10 +17,6 @@ const PASSWORD_BYTES = 16;
 const WORD_BYTES = 4;
 const MASK_BYTES = 8;
 const NO_PASSWORD = new Uint8Array(PASSWORD_BYTES);
-const THROTTLED =
-  'connection rejected: too many new connections per second; raise connection_throttle_tokens';
-const AHEAD =
-  'connection rejected: the client has seen a later zxid than this server; if the data directory was reset, restart the client';
 
 /** About one unit of `Work`. */
 const LISTED_CHARS_PER_UNIT = 16;
@@ -105,7 +101,7 @@ export class ConnectHandshake {
     const { caller } = this;
     if (caller.phase !== 'greeting') return;
     this.write(text);
-    caller.leave();
+    caller.finish();
   }
 
   /** After a close the replica may have stopped, so the listing must not read its state again. */
@@ -119,7 +115,7 @@ export class ConnectHandshake {
     }
     listing.return();
     this.isListing = false;
-    caller.leave();
+    caller.finish();
   }
 
   private write(text: string): void {
@@ -148,10 +144,11 @@ export class ConnectHandshake {
     counters.connectRequests++;
     if (!caller.usesTls)
       counters[isLoopbackHost(caller.remoteAddress) ? 'plaintextLocal' : 'plaintextRemote']++;
-    const { clients } = caller.context.service();
+    const { clients, reasons } = caller.context.service();
     if (clients === 'disconnected' || !this.acceptVersion(reader)) {
       counters.connectionsRejected++;
-      caller.close();
+      if (clients === 'disconnected') caller.close('not-serving', { reason: reasons[0]?.code });
+      else caller.close('wants-compression');
       return;
     }
     this.askedAtMs = caller.nowMs;
@@ -169,9 +166,8 @@ export class ConnectHandshake {
     counters.tokenDeficit.record(throttle.deficit);
     if (!admitted) {
       counters.sessionsThrottled++;
-      caller.context.rejectionLog.log(THROTTLED, caller.remoteAddress, {});
       counters.connectionsRejected++;
-      caller.close();
+      caller.close('throttled');
       return;
     }
     const readOnly = clients === 'read-only';
@@ -188,16 +184,15 @@ export class ConnectHandshake {
     // A second restore of one backup repeats the epochs of the first. The log then decides: it
     // either expires the session, or brings this server up to date before it answers.
     const isAhead = lastZxidSeen > state.zxid && (isNew || !mayBeRestored(state.zxid));
-    // A member will catch up soon, but a standalone server never will.
-    if (isAhead && replica.paxos.status.isAlone) {
-      const seen = { clientZxid: lastZxidSeen, zxid: state.zxid };
-      caller.context.rejectionLog.log(AHEAD, caller.remoteAddress, seen);
-    }
     const { minSessionTimeoutMs: min, maxSessionTimeoutMs: max } = limits;
     const timeoutMs = Math.min(Math.max(wantedMs, min), max);
     if (!readOnly) this.timeoutMs = timeoutMs;
-    if (isRefused || isAhead || this.mustFailOver) {
-      caller.close();
+    if (isAhead) {
+      caller.context.aheadClients.refuse(caller, lastZxidSeen);
+      return;
+    }
+    if (isRefused || this.mustFailOver) {
+      caller.close('not-serving', { reason: isRefused ? reasons[0]?.code : 'no-leader' });
       return;
     }
     if (readOnly) {
@@ -228,8 +223,8 @@ export class ConnectHandshake {
     const { context } = caller;
     if (context.disconnectedReaders?.mayReportExpiry(request, context.isolation()) === true) {
       this.respond(null, true);
-      caller.leave();
-    } else caller.close();
+      caller.leave('session-unknown');
+    } else caller.close('not-serving', { reason: 'read-only' });
   }
 
   /** Call it once the connection can submit no more writes. */

@@ -40,7 +40,7 @@ export function authenticate(caller: Caller, reader: Reader, xid: number): void 
     const reason = excess ?? 'invalid credentials or unavailable scheme';
     reportAuthFailure(caller, SCHEMES.find((known) => known === scheme) ?? 'unknown', reason);
     caller.replies.control(xid, 0, Err.authFailed);
-    caller.leave('authentication failed');
+    caller.leave('unauthenticated');
     return;
   }
   caller.identities = added;
@@ -62,9 +62,9 @@ export function reportAuthFailure(
   reason: string,
   name?: string,
 ): void {
-  const { counters, rejectionLog, audit } = caller.context;
+  const { counters, refusalLog, audit } = caller.context;
   counters.authFailed++;
   const { attachment: session, remoteAddress: ip } = caller;
   audit?.authenticationFailed({ session, user: name, ip, scheme, reason });
-  rejectionLog.log('client authentication failed', ip, { scheme, user: name, reason });
+  refusalLog.note('auth-failed', ip, { scheme, user: name, reason });
 }

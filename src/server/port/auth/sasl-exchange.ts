@@ -11,18 +11,13 @@ const TOKEN_BYTES_MAX = 65_536;
 
 /** Without SASL the answer to a token is a null token, and the client goes on unauthenticated. */
 export function receiveSaslToken(caller: Caller, reader: Reader, xid: number): void {
-  const { sasl, rejectionLog, limits } = caller.context;
+  const { sasl, refusalLog, limits } = caller.context;
   if (sasl === null) {
-    const message =
-      'client attempted SASL, which is not configured; set java.security.auth.login.config';
-    rejectionLog.log(message, caller.remoteAddress, {});
+    refusalLog.note('sasl-not-configured', caller.remoteAddress);
     caller.replies.saslToken(xid, null);
   } else if (caller.sasl === null && sasl.exchanges >= limits.memory.saslExchanges) {
     // Clients treat AuthFailed as final, but retry a closed connection.
-    const message =
-      'connection closed: too many SASL exchanges in progress; start fewer clients at once, or add memory';
-    rejectionLog.log(message, caller.remoteAddress, { limit: limits.memory.saslExchanges });
-    caller.close('too many SASL exchanges');
+    caller.close('sasl-full', { limit: limits.memory.saslExchanges });
   } else {
     caller.sasl ??= new SaslExchange(caller, sasl);
     caller.sasl.receive(reader.buffer() ?? new Uint8Array(0), xid);
@@ -45,7 +40,7 @@ class SaslExchange implements SaslProgress {
     const { replica, limits } = caller.context;
     this.cancelTimeout = replica.clock.after(limits.handshakeTimeoutMs, () => {
       reportAuthFailure(caller, 'sasl', 'the SASL exchange timed out');
-      caller.close('the SASL exchange timed out');
+      caller.close('sasl-timeout');
     });
   }
 
@@ -121,6 +116,6 @@ class SaslExchange implements SaslProgress {
     }
     const error = isRequired ? Err.sessionClosedRequireSaslAuth : Err.authFailed;
     caller.replies.saslToken(xid, null, error);
-    caller.leave('authentication failed');
+    caller.leave('unauthenticated');
   }
 }

@@ -27,7 +27,7 @@ export function handleRequest(caller: Caller, reader: Reader): void {
   const code = authorize(caller, operation);
   if (code !== Err.ok) {
     caller.replies.header(xid, 0, code);
-    caller.leave('authentication is required');
+    caller.leave('auth-required');
     return;
   }
   caller.context.onRequest?.(opcode, reader, caller);
@@ -165,5 +165,5 @@ function needsBarrier({ context, readOnlySession }: Caller, { kind }: OpcodeEntr
 function rejectReadOnly(caller: Caller, xid: number, opcode: number): void {
   const isClose = opcode === Op.closeSession;
   caller.replies.header(xid, caller.context.state.zxid, isClose ? Err.ok : Err.notReadOnly);
-  if (isClose) caller.leave();
+  if (isClose) caller.finish();
 }

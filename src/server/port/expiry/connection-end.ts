@@ -1,3 +1,4 @@
+import type { RefusalCode } from '../../refusals/reasons.ts';
 import type { ConnectionWait } from '../input/waits.ts';
 
 /** A client waits at least a third of its timeout for a reply, so it outlasts a shorter delay. */
@@ -34,7 +35,40 @@ export interface ConnectionEnd {
   readonly silentMs: number;
 }
 
-export const NO_LEADER = 'this server had no leader';
+const NO_LEADER = 'this server had no leader';
+const SIZE_LIMIT = 'a request exceeded a size limit';
+const MALFORMED = 'a request was malformed';
+const LARGE_OUTPUT = 'its output was too large';
+
+/** The `reason` in the line of a session's expiry, for the refusals that can end its connection. */
+export const END_REASONS: Readonly<Partial<Record<RefusalCode, string>>> = {
+  displaced: 'too many connections',
+  'slow-large-read': 'its large read kept others waiting',
+  'slow-handshake': 'the handshake took too long',
+  'frame-too-long': SIZE_LIMIT,
+  'large-requests-full': SIZE_LIMIT,
+  'not-a-request': SIZE_LIMIT,
+  'long-trace': MALFORMED,
+  'malformed-request': MALFORMED,
+  'unsupported-opcode': 'a request had an unsupported opcode',
+  'output-stalled': 'the client did not read its replies',
+  'output-outgrown': LARGE_OUTPUT,
+  'output-behind': LARGE_OUTPUT,
+  'watches-not-restored': 'its watches could not be restored',
+  'watches-evicted': 'it had too many watches',
+  'sasl-full': 'too many SASL exchanges',
+  'sasl-timeout': 'the SASL exchange timed out',
+  unauthenticated: 'authentication failed',
+  'auth-required': 'authentication is required',
+  'tenant-sessions': 'the tenant had too many sessions',
+  'tenant-backlog': "its requests waited too long for the tenant's limit",
+  'access-revoked': 'a new tenant policy took away read access',
+  'no-leader': NO_LEADER,
+  'writes-blocked': 'writes did not reach the leader',
+  'left-read-only': 'this server left read-only mode',
+  'stopped-serving': 'this server stopped serving',
+  shed: 'an operator shed the connection',
+};
 
 export function describeEnd(facts: ConnectionEndFacts): ConnectionEnd {
   const { closer, timeoutMs } = facts;

@@ -1,4 +1,4 @@
-import { expect, it } from 'vitest';
+import { expect, it, vi } from 'vitest';
 import { CreateMode, Op } from '../../../common/protocol/constants.ts';
 import { createBody, request } from '../server.test-helper.ts';
 import { sessionText } from '../session-text.ts';
@@ -7,6 +7,7 @@ import { TestServer } from '../test-server.test-helper.ts';
 function logged() {
   const server = new TestServer();
   const lines = server.infos;
+  vi.spyOn(server.context.refusalLog, 'note').mockReturnValue();
   const pass = (seconds: number) => {
     for (let i = 0; i < seconds; i++) {
       server.clock.advance(1_000);

@@ -1,9 +1,10 @@
 import { addressText } from '../../../common/base/format.ts';
 import type { Stream } from '../../../common/io/network.ts';
+import type { RefusalCode } from '../../refusals/reasons.ts';
 import type { Caller } from '../caller.ts';
 import { elapsedMs } from '../dispatch/pending.ts';
 import type { ConnectionWait } from '../input/waits.ts';
-import { type Closer, describeEnd } from './connection-end.ts';
+import { type Closer, describeEnd, END_REASONS } from './connection-end.ts';
 
 /** A gap in a client's input that was longer than its session timeout. */
 export interface Silence {
@@ -21,7 +22,7 @@ export function recordEnd(
   { attachment, context, stream, pending, lastSilence }: EndingConnection,
   input: { readonly receivedMs: number; readonly wait: ConnectionWait | null },
   closer: Closer,
-  reason: string | undefined,
+  code: RefusalCode | undefined,
 ): void {
   if (attachment === null) return;
   const { expiryLog, replica } = context;
@@ -31,7 +32,7 @@ export function recordEnd(
   const wokeTooLate = lastSilence !== null && !attachment.covers(lastSilence.endedAtMs);
   const end = describeEnd({
     closer,
-    reason,
+    reason: code && END_REASONS[code],
     timeoutMs: attachment.timeoutMs,
     silentMs: nowMs - input.receivedMs,
     endedSilenceMs: wokeTooLate ? lastSilence.lengthMs : 0,

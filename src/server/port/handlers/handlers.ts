@@ -27,22 +27,21 @@ export function replyWith(query: ReadHandler): Handler {
 
 /**
  * The catch-up events of setWatches precede its reply, so the reply begins after them. Clients
- * ignore an error in that reply, so a refusal ends the connection instead.
+ * ignore an error in that reply, so `admitRestoredWatches` ends the connection instead.
  */
 export function restoreWatches(caller: Caller, reader: Reader, xid: number, opcode: number): void {
   const code = runQuery(setWatches, caller, reader, opcode);
-  if (code === Err.ok || code === Err.marshallingError) {
+  if (code === Err.ok || code === Err.marshallingError)
     caller.replies.header(xid, caller.context.state.zxid, code);
-  } else caller.leave('its watches could not be restored');
 }
 
 export function ping(caller: Caller): void {
   caller.replies.ping(caller.context.state.zxid);
 }
 
-export function unimplemented(caller: Caller, _reader: Reader, xid: number): void {
+export function unimplemented(caller: Caller, _reader: Reader, xid: number, opcode: number): void {
   caller.replies.header(xid, -1, Err.unimplemented);
-  caller.leave('a request had an unsupported opcode');
+  caller.leave('unsupported-opcode', { opcode });
 }
 
 function runQuery(query: ReadHandler, caller: Caller, reader: Reader, opcode: number): number {

@@ -46,7 +46,7 @@ function submit(
 ): void {
   const { context, attachment } = caller;
   if (attachment === null) {
-    caller.close();
+    caller.close('session-detached');
     return;
   }
   const { at: from, bytes, end } = reader;

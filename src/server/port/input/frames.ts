@@ -9,6 +9,7 @@ import { DecodeError, Reader } from '../../../common/base/reader.ts';
 import type { Stream } from '../../../common/io/network.ts';
 import type { Work } from '../../../common/io/slices.ts';
 import { Op } from '../../../common/protocol/constants.ts';
+import type { RefusalCode } from '../../refusals/reasons.ts';
 import type { ConnectHandshake } from '../accept/handshake.ts';
 import type { Caller } from '../caller.ts';
 import { handleRequest } from '../dispatch/dispatch.ts';
@@ -28,6 +29,7 @@ import {
   waitsForReads,
   waitsForValues,
 } from './back-pressure.ts';
+import { frameRefusal } from './frame-refusal.ts';
 import { InputBuffer } from './input.ts';
 import { type ConnectionWait, readsAhead, type Stall } from './waits.ts';
 
@@ -38,9 +40,6 @@ const REQUEST_HEADER_BYTES = 8;
 const RESTORE_BYTES_MIN = 512;
 /** A watch with a path of this length costs about one unit of `Work`. */
 const RESTORE_BYTES_PER_UNIT = 24;
-
-const LONG_TRACE =
-  'connection closed: the trace context is too long; shorten the trace state, or turn tracing off in the client';
 
 /** The frame stage: splits a stream into frames in place, and decides when each may run. */
 export class FrameReader implements HeldInput, WaitingInput {
@@ -226,7 +225,7 @@ export class FrameReader implements HeldInput, WaitingInput {
       const trailer = framing === null ? 0 : framing.trailerBytes(bytes, end, to);
       if (trailer === 'incomplete') break;
       if (trailer === 'tooLong') {
-        this.refuseTrace();
+        this.refuseMalformed('long-trace');
         return to;
       }
       const opcodeAt = at + 8 + (framing === null ? 0 : framing.xidHighBytes);
@@ -381,7 +380,7 @@ export class FrameReader implements HeldInput, WaitingInput {
     const trailer = framing === null ? 0 : framing.trailerBytes(bytes, at, to);
     if (trailer === 'incomplete') return at;
     if (trailer === 'tooLong') {
-      this.refuseTrace();
+      this.refuseMalformed('long-trace');
       return to;
     }
     this.large = null;
@@ -421,18 +420,13 @@ export class FrameReader implements HeldInput, WaitingInput {
       }
     } catch (error) {
       if (!(error instanceof DecodeError)) throw error;
-      this.refuseMalformed();
+      this.refuseMalformed('malformed-request');
     }
   }
 
-  private refuseTrace(): void {
-    this.caller.context.rejectionLog.log(LONG_TRACE, this.caller.remoteAddress, {});
-    this.refuseMalformed();
-  }
-
-  private refuseMalformed(): void {
+  private refuseMalformed(code: RefusalCode): void {
     this.caller.context.counters.framesRefused++;
-    this.caller.close('a request was malformed');
+    this.caller.close(code);
   }
 
   /** A request that was answered at once holds no memory. */
@@ -443,18 +437,11 @@ export class FrameReader implements HeldInput, WaitingInput {
 
   /** `start` is what has arrived of the frame, from its opcode on. */
   private rejectFrame(length: number, start: Uint8Array): void {
-    const { context, remoteAddress, phase } = this.caller;
+    const { context, phase } = this.caller;
     if (length < 0 || length > context.limits.frameBytesMax) context.counters.framesRefused++;
     else context.counters.largeRequestsRejected++;
     const request = noteRefusedFrame(this.caller, start, length);
-    context.rejectionLog.logFrame(
-      remoteAddress,
-      length,
-      phase === 'greeting',
-      context.limits,
-      request,
-    );
-    this.caller.close('a request exceeded a size limit');
+    this.caller.close(...frameRefusal(length, phase === 'greeting', context.limits, request));
   }
 
   private parseInput(): void {

@@ -215,7 +215,7 @@ it('a held connection that is shed discards the requests that still arrive', () 
   expect(connection.wait).toBe('tenant-rate');
   const { packetsReceived } = connection.traffic;
   connection.stopReading();
-  connection.leave();
+  connection.finish();
   connection.stream.resume();
   peer.send(READ);
   peer.send(READ);

@@ -8,10 +8,6 @@ import { handleRequest } from '../dispatch/dispatch.ts';
 import { noteRefusedFrame } from '../monitoring/large-message-hooks.ts';
 import { summarizeFrame } from '../monitoring/request-summary.ts';
 
-const WRITE_TOO_LONG =
-  'request rejected: it exceeds the size limit; send less data or raise jute.maxbuffer';
-const READ_TOO_LONG =
-  'multiRead rejected: the request exceeds its share of memory; read fewer paths at once, or add memory';
 /** The results of a refused multi take 13 bytes each. */
 const RESULTS_MAX = 1_000_000;
 /** How much of the frame is kept: enough for the first paths of a request. */
@@ -65,7 +61,7 @@ export class LargeFrame {
 
   /** The reader spans `header`, and is at the xid. */
   handle(caller: Caller, reader: Reader): void {
-    const { largeReads, limits, counters, rejectionLog } = caller.context;
+    const { largeReads, limits, counters, refusalLog } = caller.context;
     if (this.body !== null) {
       largeReads.received(caller, this.body);
       handleRequest(caller, reader);
@@ -74,12 +70,20 @@ export class LargeFrame {
       return;
     }
     const start = this.start.written();
-    const [message, limit, request] =
+    const [code, limit, request] =
       opcodeOf(this.header) === Op.multiRead
-        ? [READ_TOO_LONG, limits.memory.keeperRequestBytes, summarizeFrame(start, this.length)]
-        : [WRITE_TOO_LONG, limits.frameBytesMax, noteRefusedFrame(caller, start, this.length)];
+        ? [
+            'read-too-long' as const,
+            limits.memory.keeperRequestBytes,
+            summarizeFrame(start, this.length),
+          ]
+        : [
+            'write-too-long' as const,
+            limits.frameBytesMax,
+            noteRefusedFrame(caller, start, this.length),
+          ];
     counters.framesRefused++;
-    rejectionLog.log(message, caller.remoteAddress, { ...request, bytes: this.length, limit });
+    refusalLog.note(code, caller.remoteAddress, { ...request, bytes: this.length, limit });
     this.refuse(caller, reader.i32());
   }
 

@@ -1,6 +1,7 @@
 import { LARGE_READ_HOLD_MS, LARGE_READ_REPEATED_HOLD_MS } from '../../../common/base/limits.ts';
 import type { MemoryBudget } from '../../../common/base/memory-budget.ts';
 import type { Clock } from '../../../common/io/clock.ts';
+import type { RefusalCode } from '../../refusals/reasons.ts';
 import type { EventLoopTurn, Flushable } from '../../replica/turn.ts';
 import { LargeReadBlockingTimes } from './blocking-times.ts';
 
@@ -9,7 +10,7 @@ export interface ReadOwner {
   readonly remoteAddress: string;
   /** Lets a paused connection try to read again. */
   markDirty(): void;
-  close(reason: string): void;
+  close(code: RefusalCode): void;
 }
 
 export interface SlicedRead {

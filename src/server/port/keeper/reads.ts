@@ -11,9 +11,6 @@ import { LOOKUP_COST_BYTES, ReadBatchExecutor } from './read-batch-executor.ts';
 import { decodeReads, type Read } from './read-request.ts';
 import { KeeperSlicedRead } from './sliced-read.ts';
 
-const WRITE_FOLLOWS =
-  'read rejected: the reply exceeds its size limit; read fewer znodes at once, or send the next write after the reply';
-
 /**
  * Keeper's listings and its form of multiRead, which takes more kinds of reads than ZooKeeper's and
  * sets watches. If the whole request fails, it sets no watch.
@@ -30,7 +27,7 @@ export function keeperRead(caller: Caller, reader: Reader, xid: number, opcode: 
     const code = runAtOnce(caller, batch, reader, opcode);
     if (code !== 'tooLarge' || isPassed) {
       if (code === 'tooLarge')
-        caller.context.rejectionLog.log(WRITE_FOLLOWS, caller.remoteAddress, { limit });
+        caller.context.refusalLog.note('read-before-write', caller.remoteAddress, { limit });
       caller.replies.end(xid, state.zxid, code === 'tooLarge' ? Err.marshallingError : code);
       sampleKeeperRead(caller, batch.largest?.path ?? null, reader.end - from);
       return;

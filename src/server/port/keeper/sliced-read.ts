@@ -13,9 +13,6 @@ import type { SlicedRead } from './large-reads.ts';
 import { ReadBatchExecutor } from './read-batch-executor.ts';
 import { decodeReads, type Read } from './read-request.ts';
 
-const TOO_LARGE =
-  'read rejected: the reply exceeds its size limit; read fewer znodes at once, or add memory';
-
 /**
  * A read that `LargeReadScheduler` runs. Its parts see successive states of the tree, as they would
  * if the client had pipelined them to ZooKeeper.
@@ -124,7 +121,7 @@ export class KeeperSlicedRead implements SlicedRead {
   private logTooLarge(): void {
     const { context, remoteAddress } = this.caller;
     const limit = this.isAtomic ? this.sliceBytesMax : context.limits.memory.keeperReplyBytes;
-    context.rejectionLog.log(TOO_LARGE, remoteAddress, { limit });
+    context.refusalLog.note('read-too-large', remoteAddress, { limit });
   }
 }
 

@@ -9,11 +9,6 @@ import { ROW_BYTES, type Row } from '../../../core/state/tree/layout.ts';
 import { takesMemory, WriteRequest } from '../../../core/state/write-request.ts';
 import type { Caller } from '../caller.ts';
 
-const TREE_FULL =
-  'write rejected: the tree is at its memory limit; delete znodes, or raise quoll.maxTreeBytes';
-const ACLS_FULL =
-  'write rejected: too many distinct ACLs; delete znodes that have their own, or raise the heap with --max-old-space-size and the memory to twice that';
-
 /** What each kind of remedy may add to a full tree per hour. The super user has no such limit. */
 export const ALLOWANCE_BYTES = 262_144;
 const ALLOWANCE_MS = 3_600_000;
@@ -38,14 +33,14 @@ const allowances = new WeakMap<State, Map<Remedy, { sinceMs: number; usedBytes: 
  */
 export function exceedsMemory(caller: Caller, opcode: number, body: Reader): boolean {
   if (!takesMemory(opcode, body)) return false;
-  const { state, limits, counters, rejectionLog } = caller.context;
+  const { state, limits, counters, refusalLog } = caller.context;
   const growth = new MemoryGrowthEstimate(caller, body);
   growth.measure(opcode);
   const isAclLimit = !state.isFull && state.acls.bytesUsed >= limits.memory.aclBytes;
   const bytes = isAclLimit ? growth.aclBytes : growth.aclBytes + growth.znodeBytes;
   if (bytes <= 0 || takeAllowance(caller, growth.remedy, bytes)) return false;
   counters[isAclLimit ? 'aclsRefused' : 'treeWritesRefused']++;
-  rejectionLog.log(isAclLimit ? ACLS_FULL : TREE_FULL, caller.remoteAddress, {});
+  refusalLog.note(isAclLimit ? 'acl-memory' : 'tree-full', caller.remoteAddress);
   return true;
 }
 

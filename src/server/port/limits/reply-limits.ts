@@ -14,16 +14,9 @@ import type { SessionId } from '../../replica/sessions/session-ids.ts';
 import type { Caller } from '../caller.ts';
 import { leadingPath } from '../monitoring/request-summary.ts';
 
-const TOO_MANY_READS =
-  'multiRead rejected: too many reads; read fewer znodes at once, or raise multiRead.maxOps';
-const RESULTS_TOO_LARGE =
-  'multiRead rejected: its results exceed the size limit; read fewer znodes at once, or raise multiRead.maxResponseBytes';
-const NO_MEMORY =
-  'read rejected: no memory for its reply; read fewer znodes at once, or add memory and raise quoll.maxUnreadBytes if it is set';
-
 /** Runs ZooKeeper's form of multiRead, and logs a refusal. */
 export function multiReadWithinLimits(caller: Caller, reader: Reader): number {
-  const { state, limits, rejectionLog, childLists } = caller.context;
+  const { state, limits, refusalLog, childLists } = caller.context;
   const { query } = state;
   const { opsMax, resultBytesMax } = limits.multiRead;
   const bytesMin =
@@ -39,9 +32,9 @@ export function multiReadWithinLimits(caller: Caller, reader: Reader): number {
   const path = leadingPath(Op.multiRead, reader.bytes.subarray(query.largestReadAt, reader.end));
   const fields = { operation: 'multiRead', path, limit: bounds[exceeded] };
   const from = caller.remoteAddress;
-  if (exceeded === 'ops') rejectionLog.log(TOO_MANY_READS, from, fields);
-  else if (exceeded === 'resultBytes') rejectionLog.log(RESULTS_TOO_LARGE, from, fields);
-  else rejectionLog.log(NO_MEMORY, from, fields);
+  if (exceeded === 'ops') refusalLog.note('too-many-reads', from, fields);
+  else if (exceeded === 'resultBytes') refusalLog.note('results-too-large', from, fields);
+  else refusalLog.note('reply-memory', from, fields);
   return code;
 }
 
@@ -51,7 +44,7 @@ export function ephemeralsWithinLimits(
   { high, low }: SessionId,
   prefix: Uint8Array,
 ): number {
-  const { state, rejectionLog } = caller.context;
+  const { state, refusalLog } = caller.context;
   const { writer } = caller.replies;
   const limit = Math.max(EPHEMERALS_REPLY_BYTES_MIN, caller.context.replyMemory.replyBytesMax);
   const code = state.query.getEphemerals(
@@ -65,7 +58,7 @@ export function ephemeralsWithinLimits(
     limit,
   );
   if (code === Err.marshallingError)
-    rejectionLog.log(NO_MEMORY, caller.remoteAddress, { operation: 'getEphemerals', limit });
+    refusalLog.note('reply-memory', caller.remoteAddress, { operation: 'getEphemerals', limit });
   return code;
 }
 

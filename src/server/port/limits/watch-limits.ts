@@ -1,18 +1,10 @@
 import { SUBSCRIPTIONS_PER_CONNECTION_MAX } from '../../../common/base/limits.ts';
 import { admitsMore, admitsReturn, type SharedUse } from '../../../common/base/shared-limit.ts';
+import type { LogFields } from '../../../common/io/logger.ts';
 import { Err } from '../../../common/protocol/constants.ts';
 import { type Subscriptions, subscriptionBytes } from '../../changes/subscriptions.ts';
 import { FEW_WATCHES_BYTES, watchBytes } from '../../replica/watches/table.ts';
 import type { Caller } from '../caller.ts';
-
-const REJECTED =
-  'watch rejected: too many watches; set fewer, add memory (up to 24 GiB), or add servers';
-const NOT_RESTORED =
-  'connection closed: no memory to restore its watches; set fewer, add memory (up to 24 GiB), or add servers';
-const EVICTED =
-  "connection closed: its watches take the memory that another client's need; set fewer, add memory (up to 24 GiB), or add servers";
-const STREAM_REJECTED =
-  'subscription refused: too many change streams; close some, or subscribe once to a common parent';
 
 const LOGGED_PATH_CHARS_MAX = 512;
 /** Each connection may hold these beyond its tenant's limit, so that elections and locks work. */
@@ -33,7 +25,7 @@ export function exceedsWatchLimit(caller: Caller, asked: number, pathBytes = 0):
   while (!admitsMore(use) && watches.reclaim()) use = useWith(caller, bytes);
   if (admitsMore(use)) return false;
   if (use.held <= use.little && makeRoom(caller, bytes)) return false;
-  countRefusal(caller, REJECTED);
+  caller.context.refusalLog.note('watches-full', caller.remoteAddress, countRefusal(caller));
   return true;
 }
 
@@ -61,14 +53,15 @@ export function tenantWatchError(caller: Caller, paths: readonly string[]): numb
 }
 
 /**
- * Whether the watches of a setWatches request fit. If not, the connection must end: Java, C and Go
+ * Whether the watches of a setWatches request fit. If not, it ends the connection: Java, C and Go
  * ignore an error, and would stay connected without their watches.
  */
 export function admitRestoredWatches(caller: Caller, asked: number, pathBytes: number): boolean {
   const bytes = watchBytes(asked, pathBytes);
   if (asked === 0 || makeRoom(caller, bytes)) return true;
-  countRefusal(caller, NOT_RESTORED);
+  const fields = countRefusal(caller);
   caller.context.replica.watches.drop(caller);
+  caller.leave('watches-not-restored', fields);
   return false;
 }
 
@@ -78,7 +71,7 @@ export function exceedsStreamLimit(
   streams: Subscriptions,
   pathBytes: number,
 ): boolean {
-  const { limits, counters, rejectionLog } = caller.context;
+  const { limits, counters, refusalLog } = caller.context;
   const bytes = subscriptionBytes(pathBytes);
   const count = streams.countOf(caller);
   const use = {
@@ -89,7 +82,7 @@ export function exceedsStreamLimit(
   };
   if (count < SUBSCRIPTIONS_PER_CONNECTION_MAX && admitsMore(use)) return false;
   counters.changeStreamsRefused++;
-  rejectionLog.log(STREAM_REJECTED, caller.remoteAddress, {
+  refusalLog.note('streams-full', caller.remoteAddress, {
     subscriptions: count,
     bytes: streams.heapBytes,
   });
@@ -114,17 +107,17 @@ function makeRoom(caller: Caller, bytes: number): boolean {
     const largest = watches.table.largestHolder() as Caller | null;
     const bytesMin = Math.max(2 * use.held, EVICTED_SHARE_MIN * use.limit);
     if (largest === null || largest.watched.bytes < bytesMin) return false;
-    countRefusal(largest, EVICTED);
+    const fields = countRefusal(largest);
     watches.drop(largest);
-    largest.close('it had too many watches');
+    largest.close('watches-evicted', fields);
   }
   return true;
 }
 
-function countRefusal({ context, remoteAddress, watched }: Caller, message: string): void {
-  const { counters, rejectionLog, replica, limits } = context;
+/** Returns the fields for the log. */
+function countRefusal({ context, watched }: Caller): LogFields {
+  const { counters, replica, limits } = context;
   counters.watchesRefused++;
   const limit = Math.floor(limits.memory.watchBytes);
-  const fields = { watches: watched.size, bytes: replica.watches.table.bytes, limit };
-  rejectionLog.log(message, remoteAddress, fields);
+  return { watches: watched.size, bytes: replica.watches.table.bytes, limit };
 }

@@ -13,6 +13,7 @@ import type { ApplyOutcome } from '../../../core/state/outcome.ts';
 import type { BodyWriter } from '../../../core/state/state-reader.ts';
 import type { SharedValue } from '../../../core/state/tree/large-blobs.ts';
 import type { Row } from '../../../core/state/tree/layout.ts';
+import type { RefusalCode } from '../../refusals/reasons.ts';
 import { elapsedUs } from '../dispatch/pending.ts';
 import type { KeeperFraming } from '../keeper/framing.ts';
 import { logFixedLimit } from '../limits/fixed-limits.ts';
@@ -22,16 +23,8 @@ import type { OutputQueue } from './output.ts';
 import type { DropCause } from './reply-account.ts';
 import type { Sender } from './send-queue.ts';
 
-const GUARD_REFUSED =
-  'guard refused: too many guards; run fewer commands at a time, or release the abandoned guards that "quoll status" lists';
 /** Bytes of length, xid, zxid and err ahead of a reply's body. */
 const REPLY_HEADER_BYTES = 20;
-const STALLED =
-  'connection closed: output buffer limit exceeded because the client is not reading its replies; fix the client if it stalls, or else add memory and raise quoll.maxUnreadBytes if it is set';
-const OUTGROWN =
-  'connection closed: output buffer limit exceeded by replies to reads that a write follows; their values may have grown while they waited, so send the write after the replies, or add memory and raise quoll.maxUnreadBytes if it is set';
-const BEHIND =
-  'connection closed: output buffer limit exceeded by unsent events, or by unsent values that have since been replaced; add memory and raise quoll.maxUnreadBytes if it is set';
 /** A frame's length excludes the length field. */
 const LENGTH_BYTES = 4;
 /** A shorter list is copied faster than it is passed to `writev`. */
@@ -226,10 +219,10 @@ export class ReplyWriter implements BodyWriter {
       counters.operations.add(outcome.opcode);
     else if (outcome.opcode === Op.guard && outcome.error === Err.quotaExceeded) {
       counters.guardsRefused++;
-      this.owner.context.rejectionLog.log(GUARD_REFUSED, this.owner.remoteAddress, {});
+      this.owner.context.refusalLog.note('guards-full', this.owner.remoteAddress);
     }
     if (outcome.fixedLimit !== null)
-      logFixedLimit(this.owner.context.rejectionLog, this.owner.remoteAddress, outcome.fixedLimit);
+      logFixedLimit(this.owner.context.refusalLog, this.owner.remoteAddress, outcome.fixedLimit);
     this.begin().copy(outcome.body.view, 0, outcome.body.at);
     this.closeReply(xid, outcome.zxid, outcome.error, 'writes');
     this.timeWrite(elapsedUs(replica.appliedMs, arrivedUs));
@@ -378,11 +371,16 @@ export class ReplyWriter implements BodyWriter {
   }
 
   /** Logs that the connection is closed for its output, and returns the reason of the close. */
-  reportDrop(cause: DropCause): string {
+  reportDrop(cause: DropCause): RefusalCode {
     const { context, remoteAddress } = this.owner;
-    const message = cause === 'stalled' ? STALLED : cause === 'outgrown' ? OUTGROWN : BEHIND;
+    const code =
+      cause === 'stalled'
+        ? 'output-stalled'
+        : cause === 'outgrown'
+          ? 'output-outgrown'
+          : 'output-behind';
     context.counters.slowConsumersDropped++;
-    context.rejectionLog.log(message, remoteAddress, { unreadBytes: this.output.bytes });
-    return cause === 'stalled' ? 'the client did not read its replies' : 'its output was too large';
+    context.refusalLog.note(code, remoteAddress, { unreadBytes: this.output.bytes });
+    return code;
   }
 }

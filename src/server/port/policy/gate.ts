@@ -348,7 +348,7 @@ export class TenantGate implements Meter, Waiter, HeldConnection {
     context.policyMonitor.overLimit(this.account.tenant, 'sessions', caller);
     if (attachment !== null && context.attachable())
       context.replica.commands.write(attachment, Op.closeSession, 0, identities, NO_BODY, 0, 0);
-    caller.close('the tenant had too many sessions');
+    caller.close('tenant-sessions');
   }
 
   private hasToken(rate: RateLimitQueue): boolean {

@@ -2,9 +2,6 @@ import { BACKLOG_BYTES_MAX, BACKLOG_BYTES_MIN } from '../../../common/base/limit
 import type { Caller } from '../caller.ts';
 import type { TenantAccount } from './accounts.ts';
 
-const DROPPED =
-  "connection closed: its requests waited for the tenant's limit for a session timeout; send fewer, or raise the limit";
-
 /** The requests of a held connection. Its pings wait among them, so this renews its session. */
 export class HeldRequests {
   private readonly caller: Caller;
@@ -38,7 +35,6 @@ export class HeldRequests {
         : context.replica.leases.keepAlive(attachment, nowMs, stalledMs);
     if (isAlive) return;
     context.policyMonitor.backlogsDropped++;
-    context.rejectionLog.log(DROPPED, caller.remoteAddress, { tenant: tenant.name }, tenant.name);
-    caller.close("its requests waited too long for the tenant's limit");
+    caller.close('tenant-backlog', { tenant: tenant.name }, tenant.name);
   }
 }

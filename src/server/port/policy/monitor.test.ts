@@ -3,12 +3,12 @@ import { silentLogger } from '../../../common/io/logger.ts';
 import { SimClock } from '../../../common/io/memory/clock.ts';
 import { CURRENT_MS } from '../../../common/protocol/use.ts';
 import { Identities } from '../../../core/state/identities.ts';
-import { RejectedClientLogger } from '../accept/rejected-client-logger.ts';
+import { RefusalLog } from '../../refusals/log.ts';
 import { PolicyMonitor } from './monitor.ts';
 
 it('reports a new refusal after a flood of old ones, even if the list was never read', () => {
   const clock = new SimClock();
-  const monitor = new PolicyMonitor(new RejectedClientLogger(clock, silentLogger), clock);
+  const monitor = new PolicyMonitor(new RefusalLog(clock, silentLogger), clock);
   const from = {
     remoteAddress: '::1',
     identities: Identities.none,

@@ -3,18 +3,12 @@ import { CURRENT_MS, type DelayReason, isDelay } from '../../../common/protocol/
 import type { Identities } from '../../../core/state/identities.ts';
 import type { Policy, Tenant } from '../../../core/state/policy/policy.ts';
 import type { PolicyRefusal } from '../../../core/state/policy/refusal.ts';
+import type { RefusalLog } from '../../refusals/log.ts';
+import type { RefusalCode } from '../../refusals/reasons.ts';
 import type { SessionId } from '../../replica/sessions/session-ids.ts';
-import type { RejectedClientLogger } from '../accept/rejected-client-logger.ts';
 import { identityText } from '../auth/auth.ts';
 import { sessionText } from '../session-text.ts';
 import { type ClientUseRecord, type Restricted, SubtreeUseRecorder } from './use-record.ts';
-
-const REFUSED = 'request refused by the tenant policy';
-const DRY_RUN = 'dry run: the tenant policy would refuse this request';
-const DELAYED = "requests delayed by the tenant's rate limit";
-const DRY_RUN_DELAYED = "dry run: the tenant's rate limit would delay requests";
-const SLOWED = 'writes delayed because their subtree is near its limit; delete znodes, or raise it';
-const DRY_RUN_SLOWED = 'dry run: slowFrom would delay writes';
 
 /** Each is a series of the metrics. */
 const CURRENT_MAX = 1_000;
@@ -41,12 +35,12 @@ export class PolicyMonitor {
   /** Connections that were closed because they were held for too long. */
   backlogsDropped = 0;
   readonly record: SubtreeUseRecorder;
-  private readonly log: RejectedClientLogger;
+  private readonly log: RefusalLog;
   private readonly counts = new Map<string, RefusalCount>();
   private readonly latest = new Map<string, { what: Current; at: number }>();
   private forgottenAt = 0;
 
-  constructor(log: RejectedClientLogger, clock: Clock) {
+  constructor(log: RefusalLog, clock: Clock) {
     this.log = log;
     this.record = new SubtreeUseRecorder(clock);
   }
@@ -114,14 +108,14 @@ export class PolicyMonitor {
     const fields = isDelay(reason)
       ? { identity, tenant, entry, limit: reason }
       : { identity, tenant, entry, reason, path };
-    this.log.logClient(messageOf(what), remoteAddress, fields, key, identity);
+    this.log.note(codeOf(what), remoteAddress, fields, key, identity);
   }
 }
 
-function messageOf({ reason, isDryRun }: Restricted): string {
-  if (reason === 'slowFrom') return isDryRun ? DRY_RUN_SLOWED : SLOWED;
-  if (isDelay(reason)) return isDryRun ? DRY_RUN_DELAYED : DELAYED;
-  return isDryRun ? DRY_RUN : REFUSED;
+function codeOf({ reason, isDryRun }: Restricted): RefusalCode {
+  if (reason === 'slowFrom') return isDryRun ? 'tenant-dry-run-slowed' : 'tenant-slowed';
+  if (isDelay(reason)) return isDryRun ? 'tenant-dry-run-delayed' : 'tenant-delayed';
+  return isDryRun ? 'tenant-dry-run' : 'tenant-refused';
 }
 
 function topOf(path: string): string {

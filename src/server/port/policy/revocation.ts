@@ -8,7 +8,6 @@ import type { Policy } from '../../../core/state/policy/policy.ts';
 import { WatchMode } from '../../replica/watches/watcher.ts';
 import { type Caller, CLOSE_COST, type ServerView } from '../caller.ts';
 
-const REVOKED = 'connection closed: the new tenant policy takes away read access';
 /** In the units of `Work`. */
 const CONNECTION_COST = 2;
 const MOVE_COST = 4;
@@ -47,13 +46,7 @@ function* closeRevoked(callers: readonly Caller[], before: Policy | null, policy
     const tenant = policy.tenantOf(caller.identities);
     const losses = cache.of(before?.tenantOf(caller.identities) ?? null, tenant);
     if (!(yield* mustReadAgain(caller, losses)) || caller.phase !== 'ready') continue;
-    caller.context.rejectionLog.log(
-      REVOKED,
-      caller.remoteAddress,
-      { tenant: tenant.name },
-      tenant.name,
-    );
-    caller.close('a new tenant policy took away read access');
+    caller.close('access-revoked', { tenant: tenant.name }, tenant.name);
     yield CLOSE_COST;
   }
 }

@@ -51,6 +51,37 @@ export const CONNECTIONS: Entries = {
     ],
     see: ['docs/reference/limits.md'],
   } satisfies OwnEntry,
+  'invalid-request': {
+    severity: 'warning',
+    title: 'a client sends requests that the server cannot read',
+    steps: [
+      'Find the client by the field `from`. If the line has an `opcode`, turn off the feature of the client that uses it. Otherwise upgrade the client library.',
+    ],
+    clients: 'The connection is closed, and the call fails with Unimplemented or ConnectionLoss.',
+    causes:
+      "In order: the client uses an extension of another server, or one of ClickHouse Keeper's that `quoll.keeperExtensions` turns off; a port scanner is calling; or the client library has a bug.",
+    logs: [
+      'connection closed: a request is malformed',
+      'connection closed: a request has an unsupported opcode',
+    ],
+    see: ['docs/reference/compatibility.md'],
+  } satisfies OwnEntry,
+  'http-connection-closed': {
+    severity: 'warning',
+    title: 'the HTTP port closes the connections of a client',
+    steps: [
+      'Find the client by the field `from`. Make it reuse or close its connections, wait for its responses, and read its event streams without pauses.',
+    ],
+    clients:
+      'An HTTP request gets no response, or an event stream ends. The client port is not affected.',
+    causes: 'A client leaks connections, pipelines many requests, or has stalled.',
+    logs: [
+      'HTTP connection closed: too many connections',
+      'HTTP connection closed: too many pipelined requests',
+      'HTTP connection closed: the client is not reading its events',
+    ],
+    see: ['docs/reference/limits.md'],
+  } satisfies OwnEntry,
   'large-request': {
     steps: ['Send less data, or raise `jute.maxbuffer` on all servers and clients.'],
     clients: 'Above the limit, they report ConnectionLoss at every attempt.',

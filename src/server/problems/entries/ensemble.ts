@@ -366,6 +366,16 @@ export const ELECTIONS: Entries = {
       'One of the two servers belongs to another ensemble, has the wrong id, was replaced, or runs a release that is too old for a rolling upgrade.',
     logs: ['connection rejected by peer', 'rejected connection from peer'],
   } satisfies OwnEntry,
+  'peer-invalid-message': {
+    severity: 'warning',
+    title: 'a peer has sent a corrupt or unexpected message',
+    steps: [
+      'No action is needed if it happens once: the servers connect again. If it repeats, check the network to the address in the field `from`, any proxy on the way, and the memory of both machines.',
+    ],
+    clients: 'Writes can be delayed until the servers have connected again.',
+    causes: 'Faulty hardware or a proxy changes the bytes between two servers.',
+    logs: ['peer connection closed: a message is corrupt or unexpected'],
+  } satisfies OwnEntry,
   'voter-unreachable': {
     clients: LESS_TOLERANT,
     causes:

@@ -143,7 +143,7 @@ function spareMs({ attachment, nowMs: heardMs }: Connection, nowMs: number): num
 function close(run: Run, connection: Connection): void {
   run.draining.delete(connection);
   run.closed++;
-  connection.leave('an operator shed the connection');
+  connection.leave('shed');
   // A paused socket would not notice that the client has closed its side.
   connection.stream.resume();
 }

@@ -12,12 +12,13 @@ import type {
 import type { ServerConfig } from '../../config/server-config.ts';
 import type { OperatorCaller } from '../../port/accept/operator-request.ts';
 import { Authenticator } from '../../port/auth/auth.ts';
+import { RefusalLog } from '../../refusals/log.ts';
 import { authOptionsOf } from '../context.ts';
 import { describesServer, parseFileQuestion } from '../file-identity.ts';
 import type { Platform, StartupResults } from '../io.ts';
 import type { OperatorCredential, OperatorReply, OperatorResults } from './messages.ts';
 
-type DispatcherIo = Pick<Platform, 'secrets' | 'logger'> &
+type DispatcherIo = Pick<Platform, 'clock' | 'secrets' | 'logger'> &
   Pick<StartupResults, 'audit' | 'localToken'>;
 
 const UNAUTHORIZED =
@@ -44,11 +45,13 @@ export class OperatorDispatcher implements OperatorActions {
   private readonly config: ServerConfig;
   private readonly io: DispatcherIo;
   private readonly table: OperatorTable;
+  private readonly refusalLog: RefusalLog;
 
   constructor(config: ServerConfig, io: DispatcherIo, table: OperatorTable) {
     this.config = config;
     this.io = io;
     this.table = table;
+    this.refusalLog = new RefusalLog(io.clock, io.logger);
   }
 
   /** Never rejects. */
@@ -103,11 +106,11 @@ export class OperatorDispatcher implements OperatorActions {
 
   private authorize(credentials: unknown, caller: OperatorCaller): Operator {
     const { remoteAddress } = caller;
-    const { audit, logger } = this.io;
+    const { audit } = this.io;
     const identities = this.authenticate(credentials, caller);
     if (identities === null || !(identities.isSuper || identities.isLocal)) {
       const reason = 'not the super user or the local user';
-      logger.warn({ from: remoteAddress, reason }, 'operator request rejected');
+      this.refusalLog.note('operator-rejected', remoteAddress, { reason });
       audit?.authenticationFailed({ ip: remoteAddress, scheme: 'operator', reason });
       throw new CommandRefusedError(UNAUTHORIZED);
     }

@@ -5,6 +5,7 @@ import type { PeerIo } from '../../cluster/transport/listener.ts';
 import { PeerTimeouts } from '../../cluster/transport/peer-timeouts.ts';
 import { RecentRefusals } from '../../cluster/transport/refusals.ts';
 import type { Timeouts } from '../../config/timeouts.ts';
+import { RefusalLog } from '../../refusals/log.ts';
 import { EventLoopTurn } from '../../replica/turn.ts';
 import type { Platform, StartupResults } from '../io.ts';
 
@@ -22,8 +23,12 @@ export function createPeerIo(
 ): PeerIo {
   const { checksums, logger, clock } = io;
   const nowMs = (): number => clock.monotonicMs();
+  const refusalLog = new RefusalLog(clock, logger);
   const secured = io.peerSecurity?.network(io.network, alwaysSecure) ?? io.network;
-  const network = peerNetwork({ ...io, network: io.guardListeners?.(secured) ?? secured }, nowMs);
+  const network = peerNetwork(
+    { ...io, network: io.guardListeners?.(secured) ?? secured },
+    refusalLog,
+  );
   const timeouts = new PeerTimeouts(configured, nowMs);
   return {
     network,
@@ -32,6 +37,7 @@ export function createPeerIo(
     checksums,
     turn: new EventLoopTurn(clock),
     logger,
+    refusalLog,
     nowMs,
     timeouts,
     authFailures: new AuthFailureTracker(nowMs),
@@ -39,13 +45,13 @@ export function createPeerIo(
   };
 }
 
-function peerNetwork(io: PeerNetworkIo, nowMs: () => number): Network {
-  const { keyFile, ciphers, network, checksums, secrets, logger } = io;
+function peerNetwork(io: PeerNetworkIo, refusalLog: RefusalLog): Network {
+  const { keyFile, ciphers, network, checksums, secrets } = io;
   if (keyFile === undefined) return network;
   if (ciphers === undefined)
     throw new Error('gossip.keyFile: encryption is not available in this process');
   const { keys } = keyFile;
-  const options = { network, ciphers, checksums, secrets, logger, nowMs, keys };
+  const options = { network, ciphers, checksums, secrets, refusalLog, keys };
   const wrapped = new EncryptedNetwork(options);
   keyFile.onKeys((changed) => wrapped.setKeys(changed));
   return wrapped;

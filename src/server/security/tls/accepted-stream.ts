@@ -21,6 +21,8 @@ const EARLY_BYTES_MAX = 65_536;
 /** A caller that rejects a certificate hangs up well within this time. */
 const SLOW_HANDSHAKE_MS = 1_000;
 const NO_BYTES = Buffer.alloc(0);
+/** The caller has sent nothing, as a health check may, or its turn has not come. */
+export const NOT_BEGUN = 'the handshake did not begin in time';
 
 export interface AcceptPolicy {
   readonly context: {
@@ -74,7 +76,7 @@ export class AcceptedStream implements Stream {
     const { socket, policy } = this;
     this.handler = handler;
     this.cancelTimeout = policy.clock.after(policy.handshakeMsMax ?? HANDSHAKE_MS_MAX, () =>
-      this.fail('timeout'),
+      this.isAttempt ? this.fail('timeout') : this.turnAway(NOT_BEGUN),
     );
     const acceptedMs = policy.clock.monotonicMs();
     socket.once('close', () => {
@@ -122,7 +124,8 @@ export class AcceptedStream implements Stream {
     const isFirst = this.early.length === 0;
     this.early = Buffer.concat([this.early, bytes]);
     if (isFirst) this.detect(bytes[0] === TLS_HANDSHAKE);
-    else if (this.early.length > EARLY_BYTES_MAX) this.fail('too much data before the handshake');
+    else if (this.early.length > EARLY_BYTES_MAX)
+      this.turnAway('too much data before the handshake');
   };
 
   /** Leaves the input so far in the socket, for its next reader. */
@@ -132,7 +135,7 @@ export class AcceptedStream implements Stream {
   }
 
   private detect(isTls: boolean): void {
-    const { acceptsPlaintext, handshakes, onFailure } = this.policy;
+    const { acceptsPlaintext, handshakes } = this.policy;
     if (!isTls && acceptsPlaintext) {
       this.returnEarly();
       this.open();
@@ -152,10 +155,7 @@ export class AcceptedStream implements Stream {
       this.socket.end(DECODE_ERROR_ALERT, () => this.destroy());
       return;
     }
-    const displace = (): void => {
-      onFailure(this.remoteAddress, 'too many concurrent handshakes');
-      this.destroy();
-    };
+    const displace = (): void => this.turnAway('too many concurrent handshakes');
     this.release = handshakes.admit({ start: () => this.startTls(), displace });
     if (this.release === null) displace();
   }
@@ -214,6 +214,12 @@ export class AcceptedStream implements Stream {
       this.policy.handshakes.noteFailed();
       this.policy.onFailure(this.remoteAddress, reason);
     }
+    this.destroy();
+  }
+
+  /** Closes the connection before its handshake, so no failed handshake is counted. */
+  private turnAway(reason: string): void {
+    this.policy.onFailure(this.remoteAddress, reason);
     this.destroy();
   }
 

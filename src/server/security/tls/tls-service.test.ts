@@ -19,7 +19,8 @@ async function open() {
     passwordPath: null,
     origin: '',
   };
-  const io = { clock: new SimClock(Date.now()), logger: silentLogger };
+  const logger = { ...silentLogger, info: vi.fn(), warn: vi.fn() };
+  const io = { clock: new SimClock(Date.now()), logger };
   const config = {
     prefix: 'ssl',
     protocols: ['TLSv1.3'],
@@ -30,7 +31,7 @@ async function open() {
     { ...config, keyStore, trustStore: null, verifiesCallerHost: false },
     io,
   );
-  return { ca, clock: io.clock, context, service: new TlsService(context, io, 10) };
+  return { ca, logger, clock: io.clock, context, service: new TlsService(context, io, 10) };
 }
 
 it('notices a renewed certificate when its files are polled', async () => {
@@ -76,4 +77,33 @@ it('closes a stalled handshake at its deadline', async () => {
   await once(socket, 'close');
   expect(service.status).toMatchObject({ handshakesFailed: 1, handshakesOutstanding: 0 });
   await expect.poll(() => events, PATIENT).toEqual(['close']);
+});
+
+it('logs a rare failure amid a frequent one, and a silent caller without a warning', async () => {
+  const { clock, logger, service } = await open();
+  const accept = vi.fn(() => ({ onData: () => {}, onDrain: () => {}, onClose: () => {} }));
+  const listener = await service
+    .network({ acceptsPlaintext: false, verifiesServerHost: true, verifyCaller: async () => true })
+    .listen({ host: '127.0.0.1', port: 0, backlog: undefined }, accept);
+  onTestFinished(() => listener.close());
+  const call = (text: string) => {
+    const socket = connect(listener.port, '127.0.0.1').resume();
+    socket.on('error', () => {}).write(text);
+    return new Promise((resolve) => socket.once('close', resolve));
+  };
+  logger.warn.mockClear();
+  for (const text of ['ruok', 'ruok', 'PROXY TCP4']) await call(text);
+  const closed = call('');
+  await expect.poll(() => accept.mock.calls, PATIENT).toHaveLength(4);
+  clock.advance(HANDSHAKE_MS_MAX);
+  await closed;
+  const from = '127.0.0.1';
+  expect(logger.warn.mock.calls.map(([fields]) => fields)).toMatchObject([
+    { from, reason: expect.stringContaining('plaintext') },
+    { from, reason: expect.stringContaining('PROXY') },
+  ]);
+  expect(logger.info).toHaveBeenLastCalledWith(
+    { from, port: 'client', unsaid: 0 },
+    expect.stringContaining('did not begin in time'),
+  );
 });

@@ -1,14 +1,14 @@
-import { LogRateLimiter } from '../../../common/io/log-rate-limiter.ts';
 import type { Network } from '../../../common/io/network.ts';
 import type { IoThreads } from '../../../common/io/node/threads/io-threads.ts';
 import type { TlsStatus, TransportSecurity } from '../../../common/io/transport-security.ts';
+import { RefusalLog } from '../../refusals/log.ts';
+import { NOT_BEGUN } from './accepted-stream.ts';
 import { HandshakeLimiter } from './handshakes.ts';
 import { clientVerifier } from './host-check.ts';
 import type { ThreadTlsSettings } from './thread-tls.ts';
 import type { TlsContext, TlsIo } from './tls-context.ts';
 import { TlsNetwork, type TlsNetworkOptions } from './tls-network.ts';
 
-const LOG_EVERY_MS = 10_000;
 const PORT_NAMES = { ssl: 'client', 'ssl.quorum': 'quorum', 'metricsProvider.ssl': 'metrics' };
 
 export type { IoThreads };
@@ -24,7 +24,7 @@ export class TlsService {
   readonly context: TlsContext;
   private readonly io: TlsIo;
   private readonly handshakes: HandshakeLimiter;
-  private readonly warnings: LogRateLimiter;
+  private readonly refusalLog: RefusalLog;
   private readonly port: string;
 
   /** `port` names a port that uses the stores of another, for the log. */
@@ -33,7 +33,7 @@ export class TlsService {
     this.context = context;
     this.io = io;
     this.handshakes = new HandshakeLimiter(io.clock, handshakesMax);
-    this.warnings = new LogRateLimiter(io.clock, LOG_EVERY_MS);
+    this.refusalLog = new RefusalLog(io.clock, io.logger);
   }
 
   get status(): TlsStatus {
@@ -83,12 +83,15 @@ export class TlsService {
   }
 
   private reportFailure(peer: string, reason: string): void {
-    const { audit, logger } = this.io;
-    const { port, context } = this;
+    const { port, context, refusalLog } = this;
+    if (reason === NOT_BEGUN) {
+      refusalLog.note('tls-not-begun', peer, { port });
+      return;
+    }
     if (context.config.prefix === 'ssl')
-      audit?.authenticationFailed({ ip: peer, scheme: 'x509', reason });
-    const suppressed = this.warnings.ask();
-    if (suppressed === null) return;
-    logger.warn({ port, peer, reason, suppressed }, 'TLS handshake failed');
+      this.io.audit?.authenticationFailed({ ip: peer, scheme: 'x509', reason });
+    // Neither the subject of a certificate nor a duration makes a new cause.
+    const cause = reason.replace(/^certificate .* does not name|\d+/g, '');
+    refusalLog.note('tls-failed', peer, { port, reason }, cause);
   }
 }

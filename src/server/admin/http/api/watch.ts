@@ -69,11 +69,15 @@ export const WATCH_ROUTE: Route = route(
  * Answers a temporary failure with a stream that ends at once, because an EventSource gives up for
  * good on every status but 200. Null for other failures, and for clients that do not reconnect.
  */
-export function retryLater({ request, outgoing }: HttpCall, failure: HttpError): Response | null {
+export function retryLater(
+  { request, outgoing, socket }: HttpCall,
+  failure: HttpError,
+): Response | null {
   const lastId = request.headers.get('last-event-id');
   const reconnects = lastId !== null || request.headers.get('accept') === HEADERS['content-type'];
   const isTemporary = [429, 503].includes(failure.status) || failure.code === 'quotaExceeded';
   if (!reconnects || !isTemporary || request.method !== 'GET') return null;
+  socket.noteError(failure);
   // By the standard, an event without an id would clear the position in a new stream.
   const id = lastId !== null && parsePosition(lastId) !== null ? `id: ${lastId}\n` : '';
   outgoing.writeHead(200, { ...HEADERS, 'cache-control': 'no-store' });
@@ -99,7 +103,7 @@ function watchSource({ outgoing, socket }: HttpCall, query: z.infer<typeof query
   return async (session, send) => {
     send(`event: ready\ndata: ${readyData(session)}\n\n`);
     session.onEvent = ({ type, path }) => {
-      if (outgoing.writableLength > UNSENT_BYTES_MAX) socket.destroy();
+      if (outgoing.writableLength > UNSENT_BYTES_MAX) socket.closeFor('http-not-reading');
       else send(`data: ${JSON.stringify({ type: TYPES[type - 1], path })}\n\n`);
     };
     const mode = query.recursive ? AddWatchMode.persistentRecursive : AddWatchMode.persistent;

@@ -34,6 +34,7 @@ export async function runCommand(
     return result instanceof Response ? result : respond(call, primary, result);
   } catch (error) {
     if (!(error instanceof HttpError)) throw error;
+    call.socket.noteError(error);
     // A backup script must not save an error as a snapshot.
     if (error.code === 'notServing' && access !== 'admin')
       return respond(call, primary, { error: NOT_SERVING });

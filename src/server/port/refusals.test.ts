@@ -1,21 +1,16 @@
 import { expect, it } from 'vitest';
-import { utf8Encode } from '../../../common/base/utf8.ts';
-import { type LogFields, silentLogger } from '../../../common/io/logger.ts';
-import { Op } from '../../../common/protocol/constants.ts';
-import type { ServerLimits } from '../context.ts';
-import { limitReplies } from '../output/large-replies.test-helper.ts';
-import { connectRequest, createBody, pathBody, request } from '../server.test-helper.ts';
-import { TestServer } from '../test-server.test-helper.ts';
-import { RejectedClientLogger } from './rejected-client-logger.ts';
+import { utf8Encode } from '../../common/base/utf8.ts';
+import type { LogFields } from '../../common/io/logger.ts';
+import { Op } from '../../common/protocol/constants.ts';
+import type { ServerLimits } from './context.ts';
+import { limitReplies } from './output/large-replies.test-helper.ts';
+import { connectRequest, createBody, pathBody, request } from './server.test-helper.ts';
+import { TestServer } from './test-server.test-helper.ts';
 
 /** A server, and its log lines about rejected clients. */
 function talkative(limits: Partial<ServerLimits> = {}): { server: TestServer; said: LogFields[] } {
   const server = new TestServer(limits);
-  const said: LogFields[] = [];
-  const warn = (fields: LogFields, message: string): void => void said.push({ message, ...fields });
-  const rejectionLog = new RejectedClientLogger(server.clock, { ...silentLogger, warn });
-  Object.assign(server.context, { rejectionLog });
-  return { server, said };
+  return { server, said: server.warnings };
 }
 
 it('logs a client over the per-address limit, with the key that raises it', () => {
@@ -85,8 +80,9 @@ it('logs a client that is disconnected for not reading', () => {
     }),
   );
   expect(reader.closed).toBe(true);
-  expect(said).toMatchObject([{ from: '10.0.0.9' }]);
-  expect(said[0]?.unreadBytes).toBeGreaterThan(1_500_000);
+  const closes = said.filter(({ message }) => `${message}`.startsWith('connection closed'));
+  expect(closes).toMatchObject([{ from: '10.0.0.9' }]);
+  expect(closes[0]?.unreadBytes).toBeGreaterThan(1_500_000);
 });
 
 it('a client that has seen data that a standalone server lost is reported separately', () => {
@@ -96,4 +92,67 @@ it('a client that has seen data that a standalone server lost is reported separa
   server.clock.settle();
   expect(peer.closed).toBe(true);
   expect(said).toMatchObject([{ from: '10.0.0.1', clientZxid: 100, zxid: 0 }]);
+});
+
+it('names an unsupported opcode, and logs no byte of a malformed request', () => {
+  const { server, said } = talkative();
+  server.exchange(
+    server.client(10_000, '10.0.0.1'),
+    request(1, 9_999, () => {}),
+  );
+  const cutShort = request(-4, Op.auth, (body) => {
+    body.i32(0);
+    body.i32(100);
+    body.raw(utf8Encode('user:secret'));
+  });
+  server.exchange(server.client(10_000, '10.0.0.2'), cutShort);
+  expect(said).toEqual([
+    { message: expect.stringContaining('opcode'), from: '10.0.0.1', opcode: 9_999, unsaid: 0 },
+    { message: expect.stringContaining('malformed'), from: '10.0.0.2', unsaid: 0 },
+  ]);
+});
+
+it('one reason of failed authentications does not hide another', () => {
+  const { server, said } = talkative({ enforceAuthSchemes: ['sasl'] });
+  for (let i = 0; i < 5; i++)
+    server.exchange(server.client(), request(1, Op.exists, pathBody('/', false)));
+  const unknownScheme = request(-4, Op.auth, (body) => {
+    body.i32(0);
+    body.ustring('unknown');
+    body.buffer(utf8Encode('secret'));
+  });
+  server.exchange(server.client(), unknownScheme);
+  expect(said.map(({ reason }) => reason)).toEqual([
+    'the server requires authentication',
+    'invalid credentials or unavailable scheme',
+  ]);
+});
+
+it('logs the refusals of a server in trouble as information, once each', () => {
+  const { server, said } = talkative();
+  server.client(10_000, '10.0.0.1');
+  server.client(10_000, '10.0.0.1');
+  server.port.drop('all');
+  server.attachable = false;
+  for (let i = 0; i < 5; i++) server.client(10_000, '10.0.0.2');
+  server.port.quiesce();
+  server.network.dial('10.0.0.3');
+  expect(said).toEqual([]);
+  expect(server.infos).toMatchObject([
+    { from: '10.0.0.1', clients: 2 },
+    { from: '10.0.0.2', reason: 'disk-exhausted' },
+    { from: '10.0.0.3', message: expect.stringContaining('starting or stopping') },
+  ]);
+});
+
+it('logs nothing for a health check or a closed session', () => {
+  const { server, said } = talkative();
+  server.network.dial().hangUp();
+  server.network.dial().send(utf8Encode('ruok'));
+  server.exchange(
+    server.client(),
+    request(1, Op.closeSession, () => {}),
+  );
+  server.clock.advance(60_000);
+  expect([...said, ...server.infos]).toEqual([]);
 });
