@@ -5,6 +5,7 @@ import {
 } from '../../server/datadir/zookeeper/history.test-helper.ts';
 import { importZooKeeper } from '../../server/datadir/zookeeper/import.ts';
 import type { Files } from '../../server/datadir/zookeeper/reader.test-helper.ts';
+import { cancelTakeOver } from '../../server/runtime/seed/cancel.ts';
 import type { SimServer } from '../server.ts';
 import { Migration } from './migration.test-helper.ts';
 
@@ -119,5 +120,48 @@ describe.each(['take-over', 'preload', 'import'])('voters at one zxid, after a %
     const migration = await startOn(kind, [withLines('a'), withLines('abc'), lagging]);
     await expectWhole(migration);
     expect(migration.count(DIFFERENCE)).toBe(0);
+  });
+});
+
+describe.each(['take-over', 'preload'])('a voter that is ahead, after a %s', (kind) => {
+  const ahead = (isDamaged: boolean, writes: number) =>
+    filesAfter((history) => {
+      if (isDamaged) history.setData('/app/a', 'onetwo');
+      else history.create('/app/b', 'two');
+      for (let i = 0; i < writes; i++) history.setData('/app', `${i}`);
+    });
+
+  it.each([
+    [1, 0],
+    [1_100, 100],
+  ])('is refused with damage, at write %i beside %i, and can cancel', async (own, others) => {
+    const intact = ahead(false, others);
+    const migration = await startOn(kind, [intact, ahead(true, own), intact]);
+    await migration.logged('server 2 has the latest transactions, but different data');
+    await migration.world.run(4_000_000);
+    expect(migration.servers.some((server) => server.isServing)).toBe(false);
+    for (const server of migration.servers) server.kill();
+    const directories = { dataDir: '/data', dataLogDir: '/data' };
+    for (const server of migration.servers) {
+      const cancelled = cancelTakeOver(migration.io(server).disk, directories);
+      expect(await migration.settle(cancelled)).toBe(true);
+    }
+  });
+
+  it('is chosen if only a lagging voter is damaged', async () => {
+    await expectWhole(await startOn(kind, [ahead(true, 1), ahead(false, 2), whole]));
+  });
+
+  it('is chosen although it has an ephemeral that has outlived its session', async () => {
+    const closed = (hasOrphan: boolean) =>
+      filesAfter((history) => {
+        history.create('/app/b', 'two');
+        const owner = history.openSession();
+        if (hasOrphan) history.closeSession(owner);
+        history.create('/app/lock', 'held', { owner });
+        if (hasOrphan) history.setData('/app', 'last');
+        else history.closeSession(owner);
+      });
+    await expectWhole(await startOn(kind, [closed(true), closed(false), closed(false)]));
   });
 });

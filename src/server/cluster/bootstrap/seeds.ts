@@ -1,6 +1,7 @@
 import { DecodeError, type Reader } from '../../../common/base/reader.ts';
 import type { Writer } from '../../../common/base/writer.ts';
 import { type QuorumSpec, Quorums } from '../../../core/paxos/quorum.ts';
+import { putList, takeList } from '../transport/fields.ts';
 
 /** `spent`: the server has no data to offer, but knows that its ensemble must not start empty. */
 export const SEED_KINDS = ['spent', 'take-over', 'import', 'restore'] as const;
@@ -9,6 +10,10 @@ export const SEED_KINDS = ['spent', 'take-over', 'import', 'restore'] as const;
 export interface TreeCounts {
   readonly znodes: number;
   readonly dataBytes: number;
+}
+
+export interface CountsAt extends TreeCounts {
+  readonly zxid: number;
 }
 
 /** Describes existing data from which a server offers to bootstrap the ensemble. */
@@ -21,6 +26,8 @@ export interface Seed {
   readonly zxid: number;
   /** Of ZooKeeper's data. They are not stored, and versions up to 0.10.0 send none. */
   readonly counts?: TreeCounts | undefined;
+  /** Of a take-over: the counts at its latest zxids, oldest first. Version 0.11.0 sends none. */
+  readonly trail?: readonly CountsAt[] | undefined;
 }
 
 export interface SeedChoice {
@@ -40,6 +47,8 @@ const TIE_ADVICE = {
   takeOver: `${KEEP_ONE} move the version-2 directories in dataDir and dataLogDir away, and put copies of that server's in their place, with the same owner. Then start them again. To return to ZooKeeper instead, stop all servers and run "quoll cancel-take-over" on each`,
   import: `${KEEP_ONE} move the quoll directories in dataDir and dataLogDir away. Then start them again`,
 };
+const AHEAD_ADVICE =
+  'Its last writes may have been acknowledged, so Quoll does not drop them. Stop all servers, and run "quoll cancel-take-over" on each. Start ZooKeeper on the voters with intact data first. Once they have a leader, move the version-2 directories of the damaged ones away, and start them too. Then take over again';
 
 /**
  * Given the seeds of all servers, returns the voter that creates the ensemble, or the reason why
@@ -83,7 +92,40 @@ export function chooseSeed(
   }
   // An election without writes raises the epoch, and leaves the tree as it is.
   const equals = ranked.filter(({ zxid }) => zxid === best.zxid);
-  return chooseTree(best, equals);
+  const choice = chooseTree(best, equals);
+  return typeof choice === 'string' ? choice : (findDamage(choice.serverId, ranked) ?? choice);
+}
+
+/**
+ * After a stop under load, the chosen voter may be the only one with its last transactions. Each
+ * other voter is therefore compared with it at the last zxid that both have, and most must agree.
+ * A snapshot can show a change before the log does, but only a committed one. So intact voters
+ * agree at least from the last zxid that a majority has.
+ */
+function findDamage(chosenId: number, seeds: readonly VoterSeed[]): string | null {
+  // A voter that sends no trail does not compare them either, and all must choose alike.
+  if (seeds.some(({ trail }) => trail === undefined)) return null;
+  const chosen = new Map(
+    seeds.find(({ id }) => id === chosenId)?.trail?.map((one) => [one.zxid, countsText(one)]),
+  );
+  const differences: string[] = [];
+  let agreeing = 1;
+  for (const { id, trail } of seeds.filter((one) => one.id !== chosenId)) {
+    const common = trail?.findLast(({ zxid }) => chosen.has(zxid));
+    if (common === undefined) continue;
+    const [own, other] = [chosen.get(common.zxid), countsText(common)];
+    if (own === other) agreeing++;
+    else {
+      const zxid = `0x${common.zxid.toString(16)}`;
+      differences.push(`at zxid ${zxid}, server ${chosenId}: ${own}; server ${id}: ${other}`);
+    }
+  }
+  if (agreeing > differences.length) return null;
+  return `server ${chosenId} has the latest transactions, but different data than other voters before them (${differences.join('; ')}). ${AHEAD_ADVICE}`;
+}
+
+function countsText({ znodes, dataBytes }: TreeCounts): string {
+  return `${znodes} znodes, ${dataBytes} data bytes`;
 }
 
 /** Among seeds with the same last transaction, the first with the tree that most of them have. */
@@ -92,7 +134,7 @@ function chooseTree(best: VoterSeed, equals: readonly VoterSeed[]): SeedChoice |
   for (const { id, counts } of equals) {
     // A voter that sends no counts does not compare them either, and all must choose alike.
     if (counts === undefined) return { serverId: best.id };
-    const tree = `${counts.znodes} znodes, ${counts.dataBytes} data bytes`;
+    const tree = countsText(counts);
     trees.set(tree, [...(trees.get(tree) ?? []), id]);
   }
   const [most = [], next] = [...trees.values()].sort((a, b) => b.length - a.length);
@@ -117,23 +159,38 @@ export function epochAfter(seeds: readonly Seed[]): number {
 }
 
 /**
- * `kind:u8 epoch:f64 acceptedEpoch:f64 zxid:f64 [znodes:i64 dataBytes:i64]`. A seed ends its
- * message, and versions up to 0.10.0 ignore what follows the zxid.
+ * ```
+ * seed   := kind:u8 epoch:f64 acceptedEpoch:f64 zxid:f64 [counts [length:i32 (zxid:f64 counts)*]]
+ * counts := znodes:i64 dataBytes:i64
+ * ```
+ * A seed ends its message, and version 0.11.0 ignores what follows the first counts.
  */
 export function encodeSeed(writer: Writer, seed: Seed): void {
-  const { kind, epoch, acceptedEpoch, zxid, counts } = seed;
+  const { kind, epoch, acceptedEpoch, zxid, counts, trail } = seed;
   writer.u8(SEED_KINDS.indexOf(kind));
   for (const value of [epoch, acceptedEpoch, zxid]) writer.f64(value);
   if (counts === undefined) return;
-  writer.i64(counts.znodes);
-  writer.i64(counts.dataBytes);
+  const putCounts = ({ znodes, dataBytes }: TreeCounts): void => {
+    writer.i64(znodes);
+    writer.i64(dataBytes);
+  };
+  putCounts(counts);
+  if (trail === undefined) return;
+  putList(writer, trail, (one) => {
+    writer.f64(one.zxid);
+    putCounts(one);
+  });
 }
 
 export function decodeSeed(reader: Reader): Seed {
   const seed = seedOf(SEED_KINDS[reader.u8()], [reader.f64(), reader.f64(), reader.f64()]);
   if (seed === null) throw new DecodeError('invalid seed');
   if (reader.remaining === 0) return seed;
-  return { ...seed, counts: { znodes: reader.i64(), dataBytes: reader.i64() } };
+  const takeCounts = (): TreeCounts => ({ znodes: reader.i64(), dataBytes: reader.i64() });
+  const counts = takeCounts();
+  if (reader.remaining === 0) return { ...seed, counts };
+  const trail = takeList(reader, () => ({ zxid: reader.f64(), ...takeCounts() }));
+  return { ...seed, counts, trail };
 }
 
 /** Null unless the fields are valid. */

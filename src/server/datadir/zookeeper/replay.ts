@@ -2,6 +2,7 @@ import { longText } from '../../../common/base/format.ts';
 import { Op } from '../../../common/protocol/constants.ts';
 import type { StorageError } from '../../storage/errors.ts';
 import { CharsetDigests } from './charset-digests.ts';
+import { CountTrail } from './count-trail.ts';
 import type { ZooKeeperFile } from './directory.ts';
 import {
   corruption,
@@ -27,6 +28,7 @@ const MISMATCH_ADVICE =
 export class TransactionReplayer {
   readonly builder: TreeBuilder;
   readonly snapshot: LoadedSnapshot | null;
+  readonly trail: CountTrail;
   zxid: number;
   transactions = 0;
   /** The last zxid at which the tree had ZooKeeper's digest. */
@@ -44,6 +46,8 @@ export class TransactionReplayer {
     this.builder = builder;
     this.snapshot = snapshot;
     this.zxid = snapshot?.zxid ?? 0;
+    this.trail = new CountTrail(builder.tree);
+    if (!this.isFuzzy) this.trail.record(this.zxid);
     this.compareSnapshotDigest();
   }
 
@@ -69,6 +73,7 @@ export class TransactionReplayer {
     this.zxid = zxid;
     this.wasError = transaction.type === Op.error;
     this.transactions++;
+    if (!this.isFuzzy) this.trail.record(zxid);
     this.onApplied?.(transaction);
     this.compareSnapshotDigest();
     if (digest !== null) this.compare(digest, transaction);

@@ -8,6 +8,7 @@ import type { OnProgress } from '../../datadir/progress.ts';
 import { writeSeed } from '../../datadir/seed.ts';
 import { unusable } from '../../datadir/unusable.ts';
 import { orphansOf } from '../../datadir/zookeeper/conversion.ts';
+import { countTree } from '../../datadir/zookeeper/count-trail.ts';
 import { zooKeeperDirectories } from '../../datadir/zookeeper/directory.ts';
 import { zxidText } from '../../datadir/zookeeper/format.ts';
 import { LogAppendDetector } from '../../datadir/zookeeper/log-append-detector.ts';
@@ -33,7 +34,6 @@ import { preload } from './preload.ts';
 import { rehearseHandshakes, rehearseQuorumPort } from './rehearsal.ts';
 import { bindClientPorts, RunningZooKeeperDetector } from './running-zookeeper-detector.ts';
 import { removeStaleStage, TakeOverSnapshotStager } from './stage.ts';
-import { countTree } from './tree-counts.ts';
 
 type TakeOverIo = Platform & Pick<StartupResults, 'security'>;
 
@@ -122,7 +122,8 @@ async function loadAndFence(
   assert(reader.replay !== null, 'no data is loaded');
   const { builder } = reader.replay;
   const counts = countTree(builder.tree, orphansOf(builder));
-  const seed = { kind: 'take-over' as const, epoch, acceptedEpoch, zxid, counts };
+  const trail = reader.replay.trail.endingWith(counts);
+  const seed = { kind: 'take-over' as const, epoch, acceptedEpoch, zxid, counts, trail };
   const verify = await watchLog(config, io, { zxid, ...reader.logEnd });
   const report = ({ znodes, sessions, warnings }: ZooKeeperStatus): void => {
     const fields = {
