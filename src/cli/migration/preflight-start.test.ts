@@ -3,10 +3,11 @@ import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import type { AddressInfo } from 'node:net';
 import { createServer } from 'node:tls';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { freePort, TestRun } from '../../../test/kit/running-server.test-helper.ts';
+import { freePort, newDirectory, TestRun } from '../../../test/kit/running-server.test-helper.ts';
 import { escapePath } from '../../common/base/platform.test-helper.ts';
 import { silentLogger } from '../../common/io/logger.ts';
 import { NodeDisk } from '../../common/io/node/disk.ts';
+import { NodeNetwork } from '../../common/io/node/network.ts';
 import { startServer } from '../../entry/server.ts';
 import {
   TransactionLogBuilder,
@@ -229,6 +230,44 @@ it('fails if the audit log cannot be created', async () => {
     `quoll.auditLogFile=${escapePath(ca.directory)}/missing/audit.log`,
   ];
   expect(await preflight(audit)).toMatchObject(fails(/cannot write the audit log/));
+});
+
+it('warns of an archive that it cannot list', async () => {
+  const { preflight } = await site();
+  const url = `quoll.archive.url=${escapePath(newDirectory())}/unmounted`;
+  expect(await preflight([url])).toMatchObject({
+    code: 0,
+    err: expect.stringMatching(/^warning: nothing will be archived: .*unmounted/),
+  });
+});
+
+it('tries the address of every port, and fails only for those that a start needs', async () => {
+  const { ca, preflight, stores } = await site();
+  const taken = await listen({});
+  const gossip = ['gossip.address=127.0.0.1', `gossip.port=${taken}`, 'gossip.insecure=true'];
+  expect((await preflight(gossip)).err).toMatch(/gossip port will stay closed.*EADDRINUSE/);
+  const { listen: real } = NodeNetwork.prototype;
+  const spy = vi.spyOn(NodeNetwork.prototype, 'listen').mockImplementation(function (
+    this: NodeNetwork,
+    options,
+    accept,
+  ) {
+    if (options.host !== '127.0.0.9') return real.call(this, options, accept);
+    return Promise.reject(Object.assign(new Error('no such address'), { code: 'EADDRNOTAVAIL' }));
+  });
+  onTestFinished(() => spy.mockRestore());
+  for (const [name, lines] of [
+    ['HTTP', ['admin.enableServer=true', 'admin.serverAddress=127.0.0.9']],
+    ['metrics', ['metricsProvider.httpPort=7000', 'metricsProvider.httpHost=127.0.0.9']],
+  ] as const) {
+    expect(await preflight([...lines])).toMatchObject({
+      code: 0,
+      err: expect.stringContaining(`the ${name} port will stay closed: no such address`),
+    });
+  }
+  const secure = ['secureClientPort=2281', 'secureClientPortAddress=127.0.0.9'];
+  const tls = stores('ssl', (await ca.issue('server')).path);
+  expect((await preflight([...secure, ...tls])).code).not.toBe(0);
 });
 
 it('fails for an unknown security key, with which a server starts and reports itself', async () => {

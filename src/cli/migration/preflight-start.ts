@@ -4,11 +4,14 @@ import { errorOf } from '../../common/base/error-of.ts';
 import type { Finding } from '../../common/base/finding.ts';
 import { printable } from '../../common/base/printable.ts';
 import type { LogFields, Logger } from '../../common/io/logger.ts';
-import { NodeClock } from '../../common/io/node/clock.ts';
+import { NodeCiphers } from '../../common/io/node/crypto/ciphers.ts';
 import { NodeGssapi } from '../../common/io/node/crypto/gssapi.ts';
 import { NodeSecrets } from '../../common/io/node/crypto/secrets.ts';
 import { NodeNetwork } from '../../common/io/node/network.ts';
+import { S3Store } from '../../common/io/node/s3/s3-store.ts';
 import { parseRules, readRulesFile } from '../../server/admin/http/jmx/rules.ts';
+import { ROOT } from '../../server/archive/names.ts';
+import { type OpenArchiveIo, openArchive } from '../../server/archive/open.ts';
 import type { HttpConfig } from '../../server/config/http-config.ts';
 import type { ServerConfig } from '../../server/config/server-config.ts';
 import { rehearseHandshakes, rehearseQuorumPort } from '../../server/runtime/seed/rehearsal.ts';
@@ -17,6 +20,7 @@ import { rehearseClient } from '../../server/security/tls/client-rehearsal.ts';
 import type { StoreConfig } from '../../server/security/tls/config.ts';
 import { TlsContext } from '../../server/security/tls/tls-context.ts';
 import { openTransportSecurity } from '../../server/security/transport-security.ts';
+import { offlineIo } from '../data-files/offline.ts';
 import { InvocationError } from '../exit-code.ts';
 import { printWarning, type Terminal } from '../terminal.ts';
 
@@ -34,7 +38,12 @@ export function startChecks(
 ): Check[] {
   const { sasl, audit, http, clientTls } = config;
   const gssapi = new NodeGssapi(config.krb5Config);
-  const io = { clock: new NodeClock(), logger: warningLogger(terminal), gssapi };
+  const io = {
+    ...offlineIo(),
+    ciphers: new NodeCiphers(),
+    logger: warningLogger(terminal),
+    gssapi,
+  };
   const network = new NodeNetwork();
   const checks: Check[] = [
     async () => {
@@ -54,10 +63,12 @@ export function startChecks(
     async () => {
       if (audit?.file != null) checkAuditFile(audit.file);
     },
+    () => checkArchive(config, io, terminal),
+    () => tryListening(network, config.clientPortAddress),
     async () => {
-      const options = { host: config.clientPortAddress, port: 0, backlog: undefined };
-      await (await network.listen(options, () => null)).close();
+      if (clientTls?.securePort != null) await tryListening(network, clientTls.securePort.host);
     },
+    () => checkOptionalPorts(config, network, terminal),
     () => rehearseQuorumPort(config, network, true),
     () => checkJmxExporter(http, terminal),
     // A server continues without its HTTP port.
@@ -68,6 +79,63 @@ export function startChecks(
     }),
   ];
   return [...checks, ...steps.map((step) => () => step().then(() => undefined))];
+}
+
+/** By default on any free port, because ZooKeeper has the configured one. */
+async function tryListening(
+  network: NodeNetwork,
+  host: string | undefined,
+  port = 0,
+): Promise<void> {
+  await (await network.listen({ host, port, backlog: undefined }, () => null)).close();
+}
+
+/** A server continues without these. A member gossips at the address of its quorum port. */
+async function checkOptionalPorts(
+  { http, gossip, ensemble }: ServerConfig,
+  network: NodeNetwork,
+  terminal: Terminal,
+): Promise<void> {
+  const check = (name: string, host: string | undefined, port = 0): Promise<void> =>
+    tryListening(network, host, port).catch((error: unknown) =>
+      printWarning(terminal, `the ${name} port will stay closed: ${errorOf(error).message}`),
+    );
+  const { admin, metrics, secureMetrics, jmxExporter } = http;
+  const ports = {
+    HTTP: admin,
+    metrics,
+    'secure metrics': secureMetrics,
+    'JMX exporter': jmxExporter,
+  };
+  for (const [name, port] of Object.entries(ports)) if (port !== null) await check(name, port.host);
+  if (ensemble === null && gossip?.address != null && gossip.port > 0)
+    await check('gossip', gossip.listensEverywhere ? undefined : gossip.address, gossip.port);
+}
+
+/** A server continues without its archive, which then stays empty. */
+async function checkArchive(
+  config: ServerConfig,
+  io: OpenArchiveIo,
+  terminal: Terminal,
+): Promise<void> {
+  const { archive } = config;
+  if (archive == null) return;
+  const { location } = archive;
+  const { store } = openArchive(archive, config, {
+    ...io,
+    openS3: (at) => new S3Store(at, () => {}),
+  });
+  try {
+    await store.list(ROOT)[Symbol.asyncIterator]().next();
+    if (location.kind !== 's3') accessSync(location.path, constants.W_OK);
+  } catch (error) {
+    printWarning(
+      terminal,
+      `nothing will be archived: ${errorOf(error).message}; check quoll.archive.url`,
+    );
+  } finally {
+    store.close();
+  }
 }
 
 async function checkJmxExporter({ jmxExporter }: HttpConfig, terminal: Terminal): Promise<void> {

@@ -7,6 +7,7 @@ import {
   TransactionLogBuilder,
   writeFiles,
 } from '../../server/datadir/zookeeper/history.test-helper.ts';
+import { TestCa } from '../../server/security/tls/certificates.test-helper.ts';
 import { loadProcessConfig } from '../configuration/load-config.ts';
 import { ran } from '../terminal.test-helper.ts';
 import { runPreflight } from './preflight.ts';
@@ -60,8 +61,8 @@ it.each([
 it('warns of all versions if it gets no answer', async () => {
   const { err, subjects } = await preflight(null);
   expect(err).toContain('the warnings cover all versions');
-  // The other two need a whitelist and an ensemble.
-  expect(subjects).toHaveLength(DIFFERENCES.length - 2);
+  // The others need a whitelist, an ensemble or TLS.
+  expect(subjects).toHaveLength(DIFFERENCES.length - 4);
 });
 
 it.each([
@@ -90,6 +91,32 @@ it.each([
   expect(subjects).toContain(subject);
   const advised = err.match(/^ {2}.*$/gm) ?? [];
   expect((await preflight(version, [line, ...advised], [])).subjects).toEqual(['Old logs']);
+});
+
+it.each([
+  ['ssl', 'client.portUnification', '3.9.6', '3.9.5', 'TLS 1.2 clients'],
+  ['ssl.quorum', 'admin.forceHttps', '3.6.0', '3.5.10', 'TLS 1.2 on the AdminServer'],
+])('warns that %s.protocol=TLSv1.3 ends TLS 1.2', async (prefix, port, from, before, subject) => {
+  const ca = await TestCa.create();
+  const store = escapePath((await ca.issue('one')).path);
+  const stores = ['keyStore', 'trustStore'].map((name) => `${prefix}.${name}.location=${store}`);
+  const tls = [
+    `${port}=true`,
+    'admin.serverAddress=127.0.0.1',
+    `${prefix}.clientAuth=none`,
+    ...stores,
+  ];
+  const only = [...tls, `${prefix}.protocol=TLSv1.3`];
+  const { err, subjects } = await preflight(from, only);
+  expect(subjects).toContain(subject);
+  const advised = err.match(/^ {2}ssl.*$/gm) ?? [];
+  for (const [version, lines] of [
+    [before, only],
+    [from, tls],
+    [from, [...only, ...advised]],
+    [from, [...only, `${prefix}.enabledProtocols=TLSv1.3`]],
+  ] as const)
+    expect((await preflight(version, [...lines])).subjects).not.toContain(subject);
 });
 
 it('names ten znodes that not everyone may read, the tops of subtrees first', async () => {

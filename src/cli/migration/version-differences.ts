@@ -7,6 +7,7 @@ import { printable } from '../../common/base/printable.ts';
 import type { ServerConfig } from '../../server/config/server-config.ts';
 import type { Settings } from '../../server/config/settings.ts';
 import { ADMIN_PORT_CLOSES } from '../../server/runtime/seed/admin-port.ts';
+import type { TlsConfig } from '../../server/security/tls/config.ts';
 import type { RestrictedZnodes } from './restricted-znodes.ts';
 
 const WHITELIST = '4lw.commands.whitelist';
@@ -45,6 +46,11 @@ function hidesZnodes({ config, restricted }: Site): boolean {
 function hasAdminServer(site: Site): boolean {
   if (lacks('admin.enableServer')(site)) return isIn(site.version, [['3.5', '3.10']]);
   return site.settings.boolean('admin.enableServer');
+}
+
+/** A port lacks TLS 1.2 only because of `protocol`, and not by a list of versions. */
+function dropsTls12(site: Site, tls: TlsConfig | null | undefined, prefix: string): boolean {
+  return tls?.protocols.includes('TLSv1.2') === false && lacks(`${prefix}.enabledProtocols`)(site);
 }
 
 export const DIFFERENCES: readonly Difference[] = [
@@ -150,6 +156,21 @@ export const DIFFERENCES: readonly Difference[] = [
     applies: lacks(NEVER_USED),
     what: 'ZooKeeper 3.10 deletes a container that has never had a child after five minutes, but Quoll keeps it',
     advice: `To delete them, add to zoo.cfg:\n  ${NEVER_USED}=300000`,
+  },
+  {
+    subject: 'TLS 1.2 clients',
+    versions: [['3.9.6', '4']],
+    applies: (site) => dropsTls12(site, site.config.clientTls, 'ssl'),
+    what: "with ssl.protocol=TLSv1.3, ZooKeeper 3.9.6 and later still accept TLS 1.2, but Quoll does not. ZooKeeper's Java client 3.8 uses only TLS 1.2 by default",
+    advice: 'To keep such clients, add to zoo.cfg:\n  ssl.enabledProtocols=TLSv1.2,TLSv1.3',
+  },
+  {
+    subject: 'TLS 1.2 on the AdminServer',
+    versions: [['3.6', '4']],
+    applies: (site) => dropsTls12(site, site.config.http.admin?.tls, 'ssl.quorum'),
+    what: "ZooKeeper's AdminServer accepts TLS 1.2 in spite of ssl.quorum.protocol=TLSv1.3, but Quoll's HTTP port does not",
+    advice:
+      'If probes or monitoring need TLS 1.2, add this line to zoo.cfg, which allows it between the servers too:\n  ssl.quorum.enabledProtocols=TLSv1.2,TLSv1.3',
   },
   {
     subject: 'Old logs',
