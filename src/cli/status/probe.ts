@@ -11,6 +11,7 @@ import { HEALTHY, serviceState } from '../../server/health/service-state.ts';
 import type { OperatorHealth } from '../../server/runtime/operator/messages.ts';
 import { TLS_OPTIONS } from '../connection/missing-option.ts';
 
+const CLOSED = /^(ECONNRESET|EPIPE)$/;
 const NO_ANSWER = `no valid answer to srvr; a TLS port needs ${TLS_OPTIONS}`;
 
 export interface StatusHost {
@@ -38,7 +39,7 @@ export async function probe(host: StatusHost, peer: Peer): Promise<ProbeResult> 
     srvr = await host.ask(peer, 'srvr');
   } catch (error) {
     const { message, code = '' }: NodeJS.ErrnoException = errorOf(error);
-    if (/^(ECONNRESET|EPIPE)$/.test(code)) return explainClosed(host, peer, message);
+    if (CLOSED.test(code)) return explainClosed(host, peer, message);
     if (code === 'CERT_HAS_EXPIRED')
       return { peer, error: message, obstacle: 'certificate-expired' };
     return {
@@ -52,13 +53,18 @@ export async function probe(host: StatusHost, peer: Peer): Promise<ProbeResult> 
   const base = { peer, mode: field(srvr, 'Mode'), version: field(srvr, 'Zookeeper version') };
   // Apache ZooKeeper logs a warning for each word that it does not know.
   const isApache = base.version?.includes('quoll') === false;
-  const hlth = isApache ? '' : await host.ask(peer, 'hlth').catch(() => '');
+  const hlth = isApache ? '' : await host.ask(peer, 'hlth').catch(emptyIfClosed);
   const hidesReport = isRefusal(hlth);
   const health = hidesReport ? (await host.askAsOperator?.(peer))?.hlth : parseHealth(hlth);
   if (health == null) {
     const conditions = lostDirectoryIn(srvr);
     const lost = conditions.length > 0 && { service: serviceState({ ...HEALTHY, conditions }) };
-    return { ...base, hidesReport, ...(await askStandardWords(host, base)), ...lost };
+    // Quoll answers or refuses the word unless it is exiting. ZooKeeper closes the connection.
+    const isUnanswered = base.version === undefined && hlth === '';
+    const isZooKeeper =
+      isApache || (isUnanswered && (await host.ask(peer, 'srvr').catch(() => '')) === srvr);
+    const words = await askStandardWords(host, base);
+    return { ...base, hidesReport, ...(isZooKeeper && { isZooKeeper }), ...words, ...lost };
   }
   const { version, usedBytes, uptimeMs, service, ensemble, serverId, mode = base.mode } = health;
   const id = mode === 'standalone' && ensemble === null ? undefined : serverId;
@@ -79,6 +85,10 @@ export async function probeAny(
     if (failure === undefined || found.obstacle !== undefined) failure = found;
   }
   return failure ?? { error: 'its client port is unknown; add its address to --server' };
+}
+
+function emptyIfClosed({ code = '' }: NodeJS.ErrnoException): string {
+  return CLOSED.test(code) ? '' : NO_ANSWER;
 }
 
 async function explainClosed(host: StatusHost, peer: Peer, error: string): Promise<ProbeResult> {

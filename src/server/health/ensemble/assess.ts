@@ -1,6 +1,6 @@
 import { codesWhere } from '../reasons.ts';
 import { ensembleFindings, observerFindings } from './ensemble-findings.ts';
-import { type EnsemblePoll, type PolledMember, REJECTED } from './facts.ts';
+import { type EnsemblePoll, mixOf, type PolledMember, REJECTED } from './facts.ts';
 import { finding, type HealthFinding } from './finding.ts';
 import { excessiveLag } from './lag-limits.ts';
 import { type MemberFinding, memberFindings } from './member-findings.ts';
@@ -30,6 +30,8 @@ const SYMPTOMS: readonly string[] = [
   'not-checked',
 ];
 
+const FOLLOWS_FROM_MIX = 'First end the mix of ZooKeeper and Quoll, as that finding says.';
+
 /** Judges an ensemble for `quoll status`, and for the route that reports the same. */
 export function assess(poll: EnsemblePoll): Assessment {
   const { members, quorum } = poll;
@@ -52,6 +54,7 @@ export function assess(poll: EnsemblePoll): Assessment {
   const outage = outageOf(poll, reachability, recovery);
   if (outage !== null) findings.unshift(outage);
 
+  const isMixed = mixOf(members) !== null;
   const has = (level: string): boolean => findings.some(({ severity }) => severity === level);
   const status = has('error') ? 'unavailable' : has('warning') ? 'degraded' : 'healthy';
   const isStandalone = quorum === null && members.some(({ mode }) => mode === 'standalone');
@@ -66,7 +69,9 @@ export function assess(poll: EnsemblePoll): Assessment {
     status,
     summary: summaryOf(status, failuresTolerated, isStandalone, quorum?.voters.length),
     failuresTolerated,
-    findings: findings.map(({ isForeign: _, ...published }) => published),
+    findings: findings.map(({ isForeign: _, ...published }) =>
+      isMixed && followsFromMix(published) ? { ...published, advice: FOLLOWS_FROM_MIX } : published,
+    ),
   };
 }
 
@@ -86,9 +91,14 @@ export function stopVerdictOf({ members, quorum }: EnsemblePoll, id: number): St
   return { ...verdict, message: `voters that must remain cannot be checked from here: ${names}` };
 }
 
+/** Its usual advice would have the operator wait, open ports, or recover the ensemble. */
+function followsFromMix({ code }: HealthFinding): boolean {
+  return ['no-service', 'no-quorum', 'not-serving'].includes(code);
+}
+
 function rank({ code, reason = code, severity, isForeign }: MemberFinding): number {
   if (severity === 'error') return 0;
-  if (reason === 'cluster-key-mismatch') return 1;
+  if (code === 'mixed-products' || reason === 'cluster-key-mismatch') return 1;
   if (REJECTED.includes(reason)) return 2;
   // The reasons of another ensemble's server stay with the finding that introduces it.
   if (code === 'other-ensemble' || isForeign) return 3;

@@ -3,11 +3,13 @@ import {
   hasAny,
   isActive,
   lacksReport,
+  mixOf,
   type PolledMember,
   REJECTED,
   shortVersion,
 } from './facts.ts';
 import { finding, type HealthFinding, isReplicated, reasonFinding } from './finding.ts';
+import { nameOf } from './member-findings.ts';
 
 /** What only a comparison of the servers shows, and the reasons that all of them share. */
 export function* ensembleFindings({ members, quorum }: EnsemblePoll): Generator<HealthFinding> {
@@ -36,7 +38,14 @@ export function* ensembleFindings({ members, quorum }: EnsemblePoll): Generator<
   if (new Set(members.flatMap(({ health }) => health?.archive?.restoresAtBootstrap ?? [])).size > 1)
     yield finding('archive-settings-differ', 'only some servers have restoreAtBootstrap');
   const versions = new Set(members.flatMap((member) => shortVersion(member) ?? []));
-  if (versions.size > 1)
+  const mix = mixOf(members);
+  if (mix !== null) {
+    const [zooKeeper, quoll] = [mix.zooKeeper, mix.quoll].map((some) =>
+      some.map(nameOf).join(', '),
+    );
+    const message = `ZooKeeper and Quoll cannot form one ensemble: ZooKeeper runs on ${zooKeeper}, and Quoll on ${quoll}`;
+    yield finding('mixed-products', message);
+  } else if (versions.size > 1)
     yield finding('mixed-versions', `versions differ: ${[...versions].join(', ')}`);
 }
 

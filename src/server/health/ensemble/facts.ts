@@ -29,6 +29,8 @@ export interface ProbeResult {
   readonly health?: HealthReport | undefined;
   /** Its whitelist lacks `hlth`. */
   readonly hidesReport?: boolean;
+  /** Apache ZooKeeper has answered. It reports no version while it does not serve. */
+  readonly isZooKeeper?: boolean;
   /** Null unless it leads. */
   readonly followers?: readonly FollowerStatus[] | null | undefined;
   /** See `AdmissionStatus`. */
@@ -62,6 +64,15 @@ export function isActive({ mode }: PolledMember): boolean {
 /** A running Quoll server whose own report is missing. Its `srvr` has a version only if it serves. */
 export function lacksReport({ version, health, hidesReport }: ProbeResult): boolean {
   return health === undefined && (hidesReport === true || version?.includes('quoll') === true);
+}
+
+/** The answering servers by product, if some run ZooKeeper and some Quoll. */
+export function mixOf(
+  members: readonly PolledMember[],
+): { readonly zooKeeper: PolledMember[]; readonly quoll: PolledMember[] } | null {
+  const zooKeeper = members.filter((one) => one.isZooKeeper === true);
+  const quoll = members.filter((one) => one.health !== undefined || lacksReport(one));
+  return zooKeeper.length > 0 && quoll.length > 0 ? { zooKeeper, quoll } : null;
 }
 
 export function shortVersion({ version }: PolledMember): string | null {

@@ -18,6 +18,10 @@ export const FINDINGS = {
     'warning',
     'If this lasts, check that the servers have the same server lines and that --server names one ensemble.',
   ],
+  'mixed-products': [
+    'warning',
+    'Do not switch one server at a time. To finish a take-over, stop ZooKeeper and start Quoll on all other machines at once. To undo it, stop Quoll, run "quoll cancel-take-over" on those machines, and start ZooKeeper. If Quoll has already served, that command refuses: stop ZooKeeper instead, or finish the way back.',
+  ],
   'membership-unknown': [
     'warning',
     'Add conf (ZooKeeper) or hlth (Quoll) to 4lw.commands.whitelist, or pass credentials.',

@@ -59,7 +59,7 @@ export function* memberFindings(
   }
 }
 
-function nameOf({ id, peer }: PolledMember): string {
+export function nameOf({ id, peer }: PolledMember): string {
   if (id !== undefined) return `server ${id}`;
   return peer === undefined ? 'this server' : `server ${addressText(peer)}`;
 }

@@ -177,6 +177,16 @@ export const STATUS: Entries = {
     causes: 'A Quoll server does not answer the four-letter word `hlth`.',
     see: [REQUIREMENTS],
   },
+  'mixed-products': {
+    title: 'some servers run ZooKeeper, and others Quoll',
+    clients: 'They are served only while one product has a quorum, and not by the other one.',
+    causes:
+      'A take-over or the way back has reached only some machines, or a ZooKeeper was started again by accident.',
+    see: [
+      'docs/migrating/from-zookeeper.md#take-over',
+      'docs/migrating/troubleshooting.md#cancel-a-take-over',
+    ],
+  },
   'mixed-versions': {
     title: 'the servers run different versions',
     clients: UNAFFECTED,
