@@ -113,7 +113,8 @@ function findDamage(chosenId: number, seeds: readonly VoterSeed[]): string | nul
   for (const { id, trail } of seeds.filter((one) => one.id !== chosenId)) {
     const common = trail?.findLast(({ zxid }) => chosen.has(zxid));
     if (common === undefined) continue;
-    const [own, other] = [chosen.get(common.zxid), countsText(common)];
+    const own = chosen.get(common.zxid);
+    const other = countsText(common);
     if (own === other) agreeing++;
     else {
       const zxid = `0x${common.zxid.toString(16)}`;

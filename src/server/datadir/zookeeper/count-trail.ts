@@ -6,7 +6,7 @@ import type { CountsAt, TreeCounts } from '../../cluster/bootstrap/seeds.ts';
 /** By default, ZooKeeper has at most 1,000 requests in progress. */
 const TRANSACTIONS = 1_024;
 
-/** Leaves out /zookeeper, where each ZooKeeper server writes its own server lines and quota usage. */
+/** Leaves out /zookeeper, where each server writes its own server lines and quota usage. */
 export function countTree(tree: Tree, dropped: Iterable<Row> = []): TreeCounts {
   return countWithout(tree, [findPath(tree, '/zookeeper'), ...dropped]);
 }

@@ -69,7 +69,7 @@ async function write(options: ExportOptions, directory: string): Promise<Exporte
   let crc32 = 0;
   await createAtomically(disk, directory, snapshotNameOf(zxid), async (file) => {
     let offset = 0;
-    // No digest: with digest.enabled=false, ZooKeeper 3.9 and later take it for a corrupt last zxid.
+    // No digest: with digest.enabled=false, ZooKeeper 3.9 and later misread it as the last zxid.
     for (const { bytes, znodes } of snapshotBlocks(state, rootQuotaRows(state.tree), false)) {
       crc32 = checksums.crc32(bytes, 0, bytes.length, crc32) >>> 0;
       await writeAll(file, [bytes], offset);

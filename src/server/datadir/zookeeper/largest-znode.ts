@@ -19,8 +19,8 @@ export function largestDataBytes(tree: Tree): number {
 }
 
 /**
- * The most that ZooKeeper reads in one piece, from a snapshot, its log or the leader: a znode's path
- * and value, an ACL, or the paths of all ephemerals of a session, whose end is one transaction.
+ * The most that ZooKeeper reads in one piece, from a snapshot, its log or the leader: a znode's
+ * path and value, an ACL, or the paths of a session's ephemerals, which one transaction deletes.
  */
 export function largestRecordBytes({ tree, acls }: State): number {
   const sessions = new Map<string, number>();
@@ -32,7 +32,8 @@ export function largestRecordBytes({ tree, acls }: State): number {
     const pathBytes = parent === undefined ? 0 : parent.pathBytes + 1 + tree.nameLength(row);
     ancestors.push({ row, pathBytes });
     largest = Math.max(largest, pathBytes + Math.max(tree.dataLength(row), 0));
-    const [high, low] = [tree.ownerHigh(row), tree.ownerLow(row)];
+    const high = tree.ownerHigh(row);
+    const low = tree.ownerLow(row);
     if (kindOf(high, low) !== NodeKind.ephemeral) continue;
     const id = `${high} ${low}`;
     const sessionBytes = (sessions.get(id) ?? 0) + LENGTH_BYTES + pathBytes;

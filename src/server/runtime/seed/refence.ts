@@ -1,7 +1,7 @@
 /**
- * Keeps ZooKeeper fenced where no take-over does: beside an export that was installed and then given
- * up, and on a server that has joined empty or been restored. Otherwise a ZooKeeper that starts by
- * accident would serve an outdated or empty tree.
+ * Keeps ZooKeeper fenced where no take-over does: beside an export that was installed and then
+ * given up, and on a server that has joined empty or been restored. Otherwise a ZooKeeper that
+ * starts by accident would serve an outdated or empty tree.
  */
 import { commandText } from '../../../common/base/command-text.ts';
 import { DiskError } from '../../../common/io/disk.ts';
