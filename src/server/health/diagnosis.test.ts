@@ -7,6 +7,7 @@ const ALONE: DiagnosisFacts = {
   serverId: 1,
   quorums,
   reached: [],
+  unreachedBy: [],
   unresolved: [],
   isCorrupt: false,
   admission: { conflicts: [], unlisted: [], unlistedBy: [], awaited: [], isRolledBack: false },
@@ -24,6 +25,8 @@ it.each<[Partial<DiagnosisFacts>, string, number[]]>([
   [{ reached: [2], admission: { unlistedBy: [2] } }, 'unlisted-address', [1]],
   [{ reached: [2], admission: { awaited: [4, 5] } }, 'awaiting-listed-voters', [4, 5]],
   [{ reached: [2], admission: { isRolledBack: true } }, 'rolled-back', [1]],
+  [{ reached: [2, 3], unreachedBy: [3] }, 'unreached-address', [3]],
+  [{ reached: [2, 3, 4], unreachedBy: [4] }, 'no-election', [1, 2, 3]],
   [{ reached: [2, 3] }, 'no-election', [1, 2, 3]],
 ])('%j is diagnosed as %s', (facts, cause, servers) => {
   const admission = { ...ALONE.admission, ...facts.admission };

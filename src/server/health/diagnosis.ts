@@ -7,6 +7,8 @@ export interface DiagnosisFacts {
   readonly quorums: QuorumSpec;
   /** The other servers to which it has a connection. */
   readonly reached: readonly number[];
+  /** The servers that accept its connection, but have not found it at its listed address. */
+  readonly unreachedBy: readonly number[];
   /** The servers whose host names do not resolve. */
   readonly unresolved: readonly number[];
   /** Its own log may lack acknowledged entries, so it does not vote. */
@@ -28,6 +30,7 @@ interface AdmissionFacts {
 export type Cause =
   | 'conflicting-history'
   | 'unlisted-address'
+  | 'unreached-address'
   | 'awaiting-listed-voters'
   | 'rolled-back'
   | 'rolled-back-with-conflict'
@@ -90,7 +93,11 @@ export function diagnose(facts: DiagnosisFacts): Diagnosis {
   if (isQuorum(present)) {
     if (awaited.length > 0) return found('awaiting-listed-voters', awaited);
     if (isRolledBack) return found('rolled-back', [serverId]);
-    return isCorrupt ? found('corrupt-log', [serverId]) : found('no-election', present);
+    if (isCorrupt) return found('corrupt-log', [serverId]);
+    const searching = voters.filter((id) => facts.unreachedBy.includes(id));
+    return searching.length > 0
+      ? found('unreached-address', searching)
+      : found('no-election', present);
   }
   const nameless = missing.filter((id) => unresolved.includes(id));
   return isQuorum([...present, ...nameless])

@@ -46,6 +46,18 @@ class VotersWithSpare extends Generations {
     this.runWith(2, { 2: 's4' }, SPARE);
   }
 
+  /** Its name leads to a machine that drops packets, as the former address of a pod does. */
+  restartBehindStaleName(id: number) {
+    const { network } = this;
+    const find = network.find.bind(network);
+    network.links.split([`s${SPARE}`], ['s1', 's2', 's3']);
+    network.find = (host) => find(host === `s${id}` ? `s${SPARE}` : host);
+    this.refreshNames = () => Object.assign(network, { find });
+    this.run([id], ALL);
+  }
+
+  refreshNames = (): unknown => null;
+
   listMove() {
     for (const id of ALL) this.runWith(id, { 2: 's4' }, id === 2 ? SPARE : id);
   }
@@ -112,6 +124,14 @@ const CASES: Record<Exclude<Cause, 'rolled-back-with-conflict'>, Case[]> = {
       at: 1,
       advice: 'Correct DNS or the server lines',
       follow: (site) => site.run(ALL, ALL),
+    },
+  ],
+  'unreached-address': [
+    {
+      accident: (site) => site.restartBehindStaleName(3),
+      at: 3,
+      advice: 'wait until the DNS caches of its peers have the new one',
+      follow: (site) => site.refreshNames(),
     },
   ],
   'unlisted-address': [
@@ -269,6 +289,15 @@ it.each(rows)('$cause ends with: $advice', async (row) => {
   const trees = await site.names(...serving);
   expect(new Set(trees).size).toBe(1);
   expect(trees[0]?.split(' ')).toContain('data');
+});
+
+it('a server that waits for DNS warns of that, and logs no error', async () => {
+  const site = await VotersWithSpare.formed();
+  site.restartBehindStaleName(3);
+  await site.wait(30);
+  expect(site.said.filter((line) => /s3 logs (warn: no leader|error)/.test(line))).toEqual([
+    expect.stringContaining('warn: no leader: it reaches its peers, but they do not find it'),
+  ]);
 });
 
 it('an empty server at a new address is admitted once the advice is followed', async () => {

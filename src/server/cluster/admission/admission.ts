@@ -234,6 +234,15 @@ export class PeerAdmission implements AdmissionGate {
     return !this.options.addressBook.own.some((one) => report.used.current.includes(one));
   }
 
+  /**
+   * The peer accepts this server's connection, but has not called back, or has found this server
+   * only at an address that gossip gave it.
+   */
+  isUnreachedBy(id: number): boolean {
+    if (this.options.connections().welcomeOf(id) === null) return false;
+    return !this.isHere(id) || this.callers.get(id)?.report?.countsReceiver === false;
+  }
+
   /** Call when the listed addresses have changed. */
   review(): void {
     for (const id of this.callers.keys()) if (this.isHere(id)) this.changed(id);

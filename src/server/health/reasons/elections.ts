@@ -15,6 +15,14 @@ export const ELECTIONS = {
     message: 'no leader: voters are not at the addresses that their peers list',
     advice: CORRECT_LINES,
   } satisfies Row as Row,
+  'unreached-address': {
+    ...LEADERLESS,
+    rulesOutLoss: true,
+    followsStarvation: true,
+    message: 'no leader: it reaches its peers, but they do not find it at its listed address',
+    advice:
+      'If its IP address has just changed, wait until the DNS caches of its peers have the new one. If this lasts, check that its host name resolves to its address on those peers, and that they can connect to its quorum port.',
+  } satisfies Row as Row,
   'awaiting-listed-voters': {
     ...LEADERLESS,
     message: 'no leader: waiting for the voters in the server lines',

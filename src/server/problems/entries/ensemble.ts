@@ -225,7 +225,7 @@ export const ELECTIONS: Entries = {
   },
   'no-election': {
     causes:
-      'Other voters have a corrupt log or a full disk, are too slow, or cannot open a connection to this server.',
+      'Other voters have a corrupt log or a full disk, are too slow, or cannot reach each other.',
     alerts: ['QuollNoLeader'],
     logsMessage: true,
   },
@@ -305,6 +305,11 @@ export const ELECTIONS: Entries = {
       'Voters have moved to new addresses. Their votes do not count until the server lines list the new addresses.',
     logsMessage: true,
     see: ['docs/reference/membership.md#move-all-servers-to-new-addresses'],
+  },
+  'unreached-address': {
+    causes:
+      "In order: the server has restarted with a new IP address, as a pod does, and its peers' DNS still has the old one, for up to 30 seconds with CoreDNS's defaults; a firewall lets connections pass in one direction only; or the server listens on another address than its name has.",
+    logsMessage: true,
   },
   'awaiting-listed-voters': {
     causes:

@@ -57,7 +57,9 @@ export class NoLeaderReporter {
       logger.warn({ notReached }, 'no leader for 10 seconds; check the unreachable voters');
     }
     const { message, ...fields } = diagnosis;
-    logger.error(fields, message);
+    // A pod with a new address has this cause until DNS follows, which needs no operator.
+    if (diagnosis.cause === 'unreached-address') logger.warn(fields, message);
+    else logger.error(fields, message);
   }
 
   /** Why there is no leader, once that has lasted. */
@@ -76,6 +78,7 @@ export class NoLeaderReporter {
       serverId,
       quorums: replica.paxos.status.configuration.quorums,
       reached: idsOf(({ serverId: id }) => this.peering.isMember(id)),
+      unreachedBy: idsOf(({ serverId: id }) => admission.gate.isUnreachedBy(id)),
       unresolved: idsOf(({ addresses }) => addresses.some(({ host }) => unresolvedHosts.has(host))),
       isCorrupt: replica.paxos.status.isCorrupt,
       admission: admission.status,
