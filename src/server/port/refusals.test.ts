@@ -92,6 +92,7 @@ it('a client that has seen data that a standalone server lost is reported separa
   server.clock.settle();
   expect(peer.closed).toBe(true);
   expect(said).toMatchObject([{ from: '10.0.0.1', clientZxid: 100, zxid: 0 }]);
+  expect(server.context.aheadClients.conditions).toEqual([{ code: 'client-ahead' }]);
 });
 
 it('names an unsupported opcode, and logs no byte of a malformed request', () => {

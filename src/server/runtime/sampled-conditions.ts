@@ -38,6 +38,7 @@ export function addSampledConditions(
   }, 5_000);
   sampler.add(() => tenantConditions(context(), config.http.revealsNames), 1_000);
   sampler.add(() => context()?.largeMessages.conditions() ?? []);
+  sampler.add(() => context()?.aheadClients.conditions ?? []);
   sampler.add(() => certificateExpiry(status, clock.wallMs()), 1_000);
   sampler.add(() => {
     const { keyFile, archiveKeys, security, http } = io();

@@ -29,12 +29,15 @@ const leaderOf = (site: Generations) => site.statuses.get(1)?.ensemble?.leaderId
 const warnings = (site: Generations) =>
   site.said.filter((line) => /logs (warn|error): .*(connection|rejected)/.test(line));
 
-it('each member warns of a client that is ahead of the whole ensemble', async () => {
+it('each member warns of a client that is ahead of the ensemble, and has a note until it stops', async () => {
   const site = await Generations.serving();
   const request = connectRequest({ lastZxidSeen: zxidOf(site, 1) + 2 ** 32 });
   for (const id of [...ALL, ...ALL]) await call(site, id, CLIENT_PORT, request);
   await site.wait(1);
   for (const id of ALL) expect(site.count(`s${id} ${AHEAD}`)).toBe(1);
+  for (const id of ALL) expect(site.reasons(id)).toEqual(['client-ahead']);
+  await site.wait(120);
+  for (const id of ALL) expect(site.reasons(id)).toEqual([]);
 });
 
 it('a member that is only behind the others does not warn', async () => {
@@ -48,6 +51,7 @@ it('a member that is only behind the others does not warn', async () => {
   expect(site.count(`s${behind} ${BEHIND}`)).toBe(1);
   site.network.links.heal();
   expect(await site.names(behind)).toEqual(['data later']);
+  expect(site.reasons(behind)).not.toContain('client-ahead');
   expect(warnings(site)).toEqual([]);
 });
 

@@ -57,6 +57,13 @@ export const CLIENTS = {
     message: 'a request in the last five minutes was near or above jute.maxbuffer',
     advice: FIND_PATH,
   } satisfies Row as Row,
+  'client-ahead': {
+    ...NOTE,
+    message:
+      'in the last two minutes it has refused a client that has seen a later zxid than the ensemble has',
+    advice:
+      'Search the server log for "later zxid" to find the client. If the data was reset on purpose, restart that client. Otherwise check its connect string, and whether the servers have lost their data.',
+  } satisfies Row as Row,
   'tenant-near-limit': {
     ...NOTE,
     message: 'an entry of the tenant policy is near its limit',

@@ -6,9 +6,13 @@
 // any server can have shown to the client.
 
 import type { LogFields } from '../../../common/io/logger.ts';
+import { type Condition, conditionIf } from '../../health/service-state.ts';
 import type { RefusalLog } from '../../refusals/log.ts';
 import type { RefusalCode } from '../../refusals/reasons.ts';
 import type { Replica } from '../../replica/replica.ts';
+
+/** Clients try again within a minute, so the note lasts for as long as one of them is refused. */
+const NOTED_MS = 120_000;
 
 /** What `AheadClients` needs of a connection. */
 interface Client {
@@ -22,10 +26,17 @@ export class AheadClients {
   private readonly refusalLog: RefusalLog;
   /** One barrier at a time is enough, because refused clients try again. */
   private isChecking = false;
+  /** When a client was last found to be ahead of the ensemble. */
+  private foundAtMs = Number.NEGATIVE_INFINITY;
 
   constructor(replica: Replica, refusalLog: RefusalLog) {
     this.replica = replica;
     this.refusalLog = refusalLog;
+  }
+
+  get conditions(): Condition[] {
+    const ageMs = this.replica.clock.monotonicMs() - this.foundAtMs;
+    return conditionIf(ageMs < NOTED_MS, 'client-ahead');
   }
 
   refuse(client: Client, clientZxid: number): void {
@@ -36,6 +47,7 @@ export class AheadClients {
       clientZxid,
       zxid: replica.state.zxid,
     });
+    if (isAlone) this.foundAtMs = replica.clock.monotonicMs();
     if (isAlone || this.isChecking || !replica.hasLeader) return;
     this.isChecking = true;
     replica.requestBarrier({ onBarrier: () => this.judge(remoteAddress, clientZxid) }, 0);
@@ -44,6 +56,8 @@ export class AheadClients {
   private judge(from: string, clientZxid: number): void {
     const { zxid } = this.replica.state;
     this.isChecking = false;
-    if (clientZxid > zxid) this.refusalLog.note('client-ahead', from, { clientZxid, zxid });
+    if (clientZxid <= zxid) return;
+    this.foundAtMs = this.replica.clock.monotonicMs();
+    this.refusalLog.note('client-ahead', from, { clientZxid, zxid });
   }
 }

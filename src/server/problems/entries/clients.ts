@@ -110,15 +110,12 @@ export const CLIENTS: Entries = {
     see: ['docs/operating/undo.md'],
   } satisfies OwnEntry,
   'client-ahead': {
-    severity: 'warning',
-    title: 'a client has seen newer data than this server has',
-    steps: [
-      'No action is needed if the server is only lagging. Otherwise restart the client, so that it forgets the zxid that it has seen.',
-    ],
-    clients: 'That client cannot connect to this server.',
-    causes: 'The server is lagging, or its data was reset or replaced by an old copy.',
+    title: 'a client has seen newer data than the ensemble has',
+    clients: 'That client cannot connect to any server until it is restarted.',
+    causes:
+      'In order: all servers have started empty, as they do after `docker compose down -v` or on `emptyDir` volumes; their data was replaced by an old copy; or the client has used another ensemble. A server that is only lagging does not report this.',
     logs: ['connection rejected: the client has seen a later zxid than this server'],
-  } satisfies OwnEntry,
+  },
   'file-descriptors-low': {
     clients: 'No change yet. At the limit, new connections are closed.',
     causes:
