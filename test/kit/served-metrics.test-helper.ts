@@ -35,7 +35,7 @@ export async function servedMetrics(): Promise<Map<string, ServedMetric>> {
   await (await RawSession.open(run, 'super')).setPolicy({ tenants, paths });
   await (await RawSession.open(run, 'shop')).create('/full');
   addOptionalParts(status);
-  await until(() => status.volume() !== null);
+  await until(() => status.diskUsage.volume !== null);
 
   const metrics = parsePrometheus((await http.get('/metrics')).text);
   addMntr(metrics, await run.word('mntr'));
@@ -63,7 +63,7 @@ function addOptionalParts(status: ProcessStatus): void {
       duplicates: [],
     }),
   });
-  const archive = withZeros({ isBehind: false, isMissing: false, restoreObstacle: null });
+  const archive = withZeros({ isBehind: false, conditions: [] });
   Object.defineProperties(status, {
     gossip: { value: { driver: { members: () => [], frames: { dropped: NO_DROPS } } } },
     archive: { value: archive },

@@ -7,7 +7,7 @@ import { type EnsembleText, parseEnsemble } from '../../common/protocol/ensemble
 import { lostDirectoryIn } from '../../server/admin/four-letter/lost-directory.ts';
 import type { ProbeResult } from '../../server/health/ensemble/facts.ts';
 import type { HealthReport } from '../../server/health/report.ts';
-import { HEALTHY, serviceState } from '../../server/health/service-state.ts';
+import { conditionIf, HEALTHY, serviceState } from '../../server/health/service-state.ts';
 import type { OperatorHealth } from '../../server/runtime/operator/messages.ts';
 import { TLS_OPTIONS } from '../connection/missing-option.ts';
 
@@ -117,15 +117,18 @@ async function askStandardWords(
   const isShared = field(conf, 'dataDir') === field(conf, 'dataLogDir');
   const logBytes = isShared ? 0 : Number(field(conf, 'dataLogSize'));
   const isSet = (metric: string): boolean => field(mntr, metric) === '1';
+  // In read-only mode, `isro` says nothing about the disk.
+  const isFull = isro === 'ro' && mode !== 'read-only';
   const service = serviceState({
     ...HEALTHY,
     isVoter: mode !== 'observer',
     hasLeader: mode !== undefined,
     isReadOnly: mode === 'read-only',
-    // In read-only mode, `isro` says nothing about the disk.
-    isDiskFull: (isro === 'ro' && mode !== 'read-only') || isSet('zk_quoll_writes_refused'),
-    hasMembershipMismatch: isSet('zk_quoll_membership_mismatch'),
-    conditions: isSet('zk_quoll_removed_voter') ? [{ code: 'removed-voter' }] : [],
+    conditions: [
+      ...conditionIf(isSet('zk_quoll_removed_voter'), 'removed-voter'),
+      ...conditionIf(isFull || isSet('zk_quoll_writes_refused'), 'disk-full'),
+      ...conditionIf(isSet('zk_quoll_membership_mismatch'), 'membership-mismatch'),
+    ],
   });
   // ZooKeeper's `zk_uptime` restarts with each election.
   const uptimeMs = version?.includes('quoll') ? Number(field(mntr, 'zk_uptime')) : 0;

@@ -5,6 +5,7 @@ import { healthText } from '../../server/admin/four-letter/health.ts';
 import { ENSEMBLE, STATUS, statusWith } from '../../server/admin/four-letter/words.test-helper.ts';
 import { mostUrgent } from '../../server/health/diagnosis.ts';
 import { failureTolerance } from '../../server/health/ensemble/tolerance.ts';
+import { conditionIf } from '../../server/health/service-state.ts';
 import { pollEnsemble } from './poll.ts';
 import { reportOf, reportText } from './report.ts';
 
@@ -63,21 +64,21 @@ async function survey(faults: string[], { version = STATUS.version, words = ['hl
       ...STATUS,
       serverId: id,
       ...statusWith({
-        isDiskFull: fault === 'full',
-        isDiskStalled: fault === 'stalled',
-        hasMembershipMismatch: fault === 'edited',
-        volume,
-        archive,
-        sequenceCounter,
         conditions: [
           ...(diagnosis ? [{ code: diagnosis.cause, servers: diagnosis.servers }] : []),
           ...(fault === 'unwritable' ? [{ code: 'data-directory-unwritable' as const }] : []),
+          ...conditionIf(fault === 'full', 'disk-full'),
+          ...conditionIf(fault === 'stalled', 'disk-stalled'),
+          ...conditionIf(fault === 'edited', 'membership-mismatch'),
+          ...(fault === 'low' ? [{ code: 'low-disk' as const, detail: '9 MiB free' }] : []),
+          ...conditionIf(fault === 'counted', 'sequence-near-end'),
+          ...conditionIf(fault === 'unarchived', 'archive-behind'),
         ],
       }),
       mode: () => (id === 1 ? 'leader' : 'follower'),
       storage: { ...STATUS.storage, undoShortfall: () => (fault === 'cut' ? SHORTFALL : null) },
       config: { isSecurePortClosed: fault === 'keyless' },
-      volume: () => volume,
+      diskUsage: { ...STATUS.diskUsage, volume },
       sequenceCounter: () => sequenceCounter,
       diagnosis: () => diagnosis,
       archive,

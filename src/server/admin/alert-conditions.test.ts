@@ -56,15 +56,6 @@ it('notes a conflicting peer unless the diagnosis does, and data that is set asi
   expect(after(0)).toBe('note data-set-aside');
 });
 
-it.each([
-  [2_256, []],
-  [2_255, [{ code: 'low-snapshot-space', severity: 'note' }]],
-  [100, [{ code: 'low-disk' }]],
-])('with a tree of 1,000 MiB and %i MiB free, reports %j', (freeMiB, reasons) => {
-  const volume = { freeBytes: freeMiB * MIB, totalBytes: 5_000 * MIB };
-  expect(serviceState({ ...HEALTHY, volume, treeBytes: 1_000 * MIB })).toMatchObject({ reasons });
-});
-
 it('notes a short-lived certificate seven days before it expires', () => {
   const clock = new SimClock();
   const expiresAtMs = clock.wallMs() + 8 * DAY_MS;

@@ -3,10 +3,9 @@ import type { Clock } from '../../common/io/clock.ts';
 import { type Logger, silentLogger } from '../../common/io/logger.ts';
 import type { LoopLoad, PauseListener } from '../../common/io/loop-load.ts';
 import type { Stream } from '../../common/io/network.ts';
-import { checksIn } from '../../common/io/schedule.ts';
 import { startTask } from '../../common/io/scheduler.ts';
 import type { TransportSecurity } from '../../common/io/transport-security.ts';
-import type { ArchiveStatus } from '../archive/upload/archiver.ts';
+import type { Archiver } from '../archive/upload/archiver.ts';
 import type { SessionLookup } from '../cluster/session-lookup.ts';
 import type { EnsembleConfig, ServerConfig } from '../config/server-config.ts';
 import { ConditionSampler } from '../health/condition-sampler.ts';
@@ -19,21 +18,20 @@ import {
   answersCommands,
   type Condition,
   type ConditionSource,
+  conditionIf,
   HEALTHY,
   type ReplicationFacts,
   type ServerPhase,
-  type ServiceFacts,
   type ServiceState,
   serviceState,
-  type Volume,
 } from '../health/service-state.ts';
 import type { Connection } from '../port/connection.ts';
 import type { ServerContext } from '../port/context.ts';
 import { RefusalLog } from '../refusals/log.ts';
-import { pathsOf } from '../storage/files.ts';
 import type { Storage } from '../storage/storage.ts';
 import type { EnsembleActivity } from './activity/activity.ts';
 import { CorruptFiles } from './corrupt-files.ts';
+import { DiskUsage, type MeasuredDirectory } from './disk-usage.ts';
 import { type EnsembleSource, EnsembleStatus } from './ensemble-status.ts';
 import type { GossipSource } from './gossip-status.ts';
 import { clientPortUsage, type LimitUsage, tlsUsage } from './limit-usage.ts';
@@ -43,16 +41,6 @@ import { PauseLogger } from './pause-logger.ts';
 import type { SequenceOverflowMonitor } from './sequence-overflow-monitor.ts';
 import { type Controls, type LineageStatus, type LoopDelay, versionText } from './status.ts';
 import { type StorageSource, type StorageStatus, storageStatus } from './storage-status.ts';
-
-/** An idle server adds up the sizes of its files only this often. */
-const IDLE_SAMPLES_PER_LISTING = checksIn('statusSample', 60_000);
-
-/** Bytes below a directory, sampled beside the loop. */
-export interface MeasuredDirectory {
-  readonly bytes: number;
-  readonly volume: Volume | null;
-  sample(listsFiles: boolean): Promise<void>;
-}
 
 /** What only the process can tell of itself and its machine. */
 export interface ProcessProbe {
@@ -80,11 +68,7 @@ const NO_PROBE: ProcessProbe = {
 /** The parts of a replica instance that the status reads. */
 export interface InstanceSource extends EnsembleSource, StorageSource {
   readonly sequences: SequenceOverflowMonitor;
-  readonly disk: {
-    readonly fullDisk: 'own' | 'quorum' | null;
-    readonly isExhausted: boolean;
-    readonly isStalled: boolean;
-  };
+  readonly disk: { readonly fullDisk: 'own' | 'quorum' | null };
   /** See `ProcessStatus.report`. */
   readonly immediateConditions: ConditionSource;
   /** Those that only inform. */
@@ -95,7 +79,7 @@ export interface InstanceSource extends EnsembleSource, StorageSource {
   /** Null if gossip is disabled. */
   readonly gossip: GossipSource | null;
   /** Null until the instance has opened, and if the server does not archive. */
-  readonly archive: () => ArchiveStatus | null;
+  readonly archive: () => Archiver | null;
 }
 
 /** The parts of the process that the status reads. They outlast roles and replica instances. */
@@ -139,6 +123,7 @@ export class ProcessStatus {
   readonly loopDelay: ReturnType<ProcessProbe['measureLoopDelay']>;
   readonly latencies: LatencyHistograms = new LatencyHistograms();
   readonly corruptFiles: CorruptFiles;
+  readonly diskUsage: DiskUsage;
   readonly sampler: ConditionSampler;
   /** For the ports that outlast a replica instance. */
   readonly refusalLog: RefusalLog;
@@ -156,17 +141,10 @@ export class ProcessStatus {
   clients: ClientAccess | null = null;
   private readonly clock: Clock;
   private readonly source: ProcessSource;
-  private readonly dataDir: MeasuredDirectory;
-  private readonly logDir: MeasuredDirectory;
   private readonly stopSampling: () => void;
   private readonly sources = new Set<ConditionSource>();
   private readonly limitSources: (() => readonly LimitUsage[])[] = [];
   private readonly log: ServiceStateLogger;
-  private sampledPosition = '';
-  /** The size of the history when the volumes were measured. */
-  private sampledUndoBytes = { snapshots: 0, log: 0, total: 0 };
-  /** The samples since the last write or snapshot. */
-  private idleSamples = 0;
 
   constructor(
     config: ServerConfig,
@@ -183,13 +161,18 @@ export class ProcessStatus {
     this.corruptFiles = new CorruptFiles(clock);
     this.sampler = new ConditionSampler(clock);
     this.sampler.add(() => (this.instance === null ? [] : sampledConditionsOf(this.instance)));
+    this.sampler.add(() => {
+      const { disk, replica } = this.instance ?? {};
+      return disk?.fullDisk === 'own'
+        ? []
+        : this.diskUsage.conditions(replica?.state.tree.bytesUsed ?? 0);
+    });
     this.config = config;
     this.clock = clock;
     this.process = process;
     this.storage = storageStatus(null, clock);
     this.startedAtMs = clock.monotonicMs();
-    this.dataDir = process.measureDirectory(pathsOf(config.dataDir).own);
-    this.logDir = process.measureDirectory(pathsOf(config.dataLogDir).own);
+    this.diskUsage = new DiskUsage(config, (path) => process.measureDirectory(path));
     this.stopSampling = startTask(clock, 'statusSample', () => {
       this.sample();
       this.log.update(this.service());
@@ -229,7 +212,7 @@ export class ProcessStatus {
     return this.instance?.gossip ?? null;
   }
 
-  get archive(): ArchiveStatus | null {
+  get archive(): Archiver | null {
     return this.instance?.archive() ?? null;
   }
 
@@ -304,45 +287,26 @@ export class ProcessStatus {
   }
 
   service(): ServiceState {
-    const { instance } = this;
-    return serviceState({
-      ...this.immediateFacts(this.sampler.current()),
-      ...this.spaceWithoutUndoHistory(),
-      archive: this.archive,
-      ...(instance && {
-        hasSnapshotFailed: instance.snapshotter.isFailing,
-        treeBytes: instance.replica.state.tree.bytesUsed,
-        sequenceCounter: instance.sequences.highest,
-        hasMembershipMismatch: instance.member?.hasMembershipMismatch === true,
-      }),
-    });
+    return this.serviceWith(this.sampler.current());
   }
 
   /** The same state for the server's own decisions. It may omit the reasons that only inform. */
   immediateService(): ServiceState {
-    return serviceState(this.immediateFacts([]));
+    return this.serviceWith([]);
   }
 
-  private immediateFacts(sampled: readonly Condition[]): ServiceFacts {
+  private serviceWith(sampled: readonly Condition[]): ServiceState {
     const { instance, phase } = this;
     const conditions = [...sampled, ...[...this.sources].flatMap((source) => source())];
     const diagnosis = this.diagnosis();
     if (diagnosis !== null && !conditions.some(({ code }) => code === diagnosis.cause))
       conditions.unshift({ code: diagnosis.cause, servers: diagnosis.servers });
-    if (instance === null) return { ...HEALTHY, phase, conditions, hasLeader: false };
-    const { disk, replica } = instance;
+    if (instance === null) return serviceState({ ...HEALTHY, phase, conditions, hasLeader: false });
+    const { replica, availability } = instance;
     conditions.push(...instance.immediateConditions());
     if (replica.digests.isDisputed) conditions.push({ code: 'digest-mismatch' });
-    return {
-      ...HEALTHY,
-      ...instance.availability.facts,
-      phase,
-      conditions,
-      isDiskFull: disk.fullDisk === 'own',
-      isDiskExhausted: disk.isExhausted,
-      isDiskStalled: disk.isStalled,
-      isTreeFull: replica.state.isFull,
-    };
+    if (replica.state.isFull) conditions.push({ code: 'tree-full' });
+    return serviceState({ ...availability.facts, phase, conditions });
   }
 
   /** True while a timeout for peers is longer than configured. */
@@ -368,54 +332,10 @@ export class ProcessStatus {
     return this.instance?.sequences.highest ?? 0;
   }
 
-  dataDirBytes(): number {
-    return this.dataDir.bytes;
-  }
-
-  logDirBytes(): number {
-    return this.logDir.bytes;
-  }
-
-  /** The size of the files in both directories. */
-  usedBytes(): number {
-    const { dataDir, dataLogDir } = this.config;
-    return this.dataDir.bytes + (dataLogDir === dataDir ? 0 : this.logDir.bytes);
-  }
-
-  /** Of their volumes, the one with less free space. Null until it is measured. */
-  volume(): Volume | null {
-    const volumes = [this.dataDir, this.logDir].flatMap(({ volume }) => volume ?? []);
-    return volumes.sort((a, b) => a.freeBytes - b.freeBytes)[0] ?? null;
-  }
-
-  /** The history is removed when space is short, so it must not cause a warning. */
-  private spaceWithoutUndoHistory(): { volume: Volume | null; usedBytes: number } {
-    const { sampledUndoBytes: undo } = this;
-    const volumes = [
-      withMoreFree(this.dataDir.volume, undo.snapshots),
-      withMoreFree(this.logDir.volume, undo.log),
-    ].flat();
-    return {
-      volume: volumes.sort((a, b) => a.freeBytes - b.freeBytes)[0] ?? null,
-      usedBytes: Math.max(0, this.usedBytes() - undo.total),
-    };
-  }
-
   private sample(): void {
     const { instance } = this;
     const slot = instance?.replica.state.slot ?? 0;
-    const position = `${slot} ${instance?.storage.snapshots.newestSlot}`;
-    const isSame = instance !== null && position === this.sampledPosition;
-    this.sampledPosition = position;
-    this.idleSamples = isSame ? this.idleSamples + 1 : 0;
-    // Files are still created and deleted for a moment after a write or a snapshot.
-    const listsFiles = this.idleSamples < 2 || this.idleSamples % IDLE_SAMPLES_PER_LISTING === 0;
-    const samples = [this.dataDir.sample(listsFiles), this.logDir.sample(listsFiles)];
-    const storage = instance?.storage;
-    const undo = storage && { ...storage.reclaimableBytes, total: storage.undoBytes };
-    void Promise.all(samples).then(() => {
-      this.sampledUndoBytes = undo ?? this.sampledUndoBytes;
-    });
+    this.diskUsage.sample(instance?.storage, slot);
     instance?.sequences.step(slot);
   }
 }
@@ -428,11 +348,12 @@ function sampledConditionsOf(instance: InstanceSource): Condition[] {
   const { guarding } = instance.replica.state;
   if (guarding !== 'none')
     conditions.push({ code: guarding === 'held' ? 'subtree-guarded' : 'guard-abandoned' });
-  return conditions;
-}
-
-function withMoreFree(volume: Volume | null, bytes: number): Volume[] {
-  return volume === null
-    ? []
-    : [{ ...volume, freeBytes: volume.freeBytes + bytes, historyBytes: bytes }];
+  return [
+    ...conditions,
+    // Free space does not show whether the next one fits: a quota or the inodes may be used up.
+    ...conditionIf(instance.snapshotter.isFailing, 'snapshot-failed'),
+    ...conditionIf(instance.member?.hasMembershipMismatch === true, 'membership-mismatch'),
+    ...instance.sequences.conditions,
+    ...(instance.archive()?.conditions ?? []),
+  ];
 }

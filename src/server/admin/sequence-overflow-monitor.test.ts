@@ -62,3 +62,13 @@ it('scans a large tree in several steps', () => {
   counters.step(8);
   expect(counters.highest).toBe(5);
 });
+
+it.each([
+  [0.75 * 2 ** 31 - 1, []],
+  [0.75 * 2 ** 31, ['sequence-near-end']],
+])('with a counter of %i, reports %j', (counter, codes) => {
+  const { add, counters } = watched();
+  add('jobs', counter);
+  counters.step(1);
+  expect(counters.conditions.map(({ code }) => code)).toEqual(codes);
+});

@@ -3,6 +3,7 @@ import { utf8Encode } from '../../common/base/utf8.ts';
 import type { Logger } from '../../common/io/logger.ts';
 import type { Row } from '../../core/state/tree/layout.ts';
 import type { Tree } from '../../core/state/tree/tree.ts';
+import type { Condition } from '../health/service-state.ts';
 
 /** A millisecond or two of work. */
 const ROWS_PER_STEP = 131_072;
@@ -30,6 +31,12 @@ export class SequenceOverflowMonitor {
 
   get highest(): number {
     return this.counterAt(this.top);
+  }
+
+  get conditions(): Condition[] {
+    const { highest } = this;
+    if (highest < SEQUENCE_WARNING) return [];
+    return [{ code: 'sequence-near-end', detail: `${Math.max(0, SEQUENCE_MAX - highest)} left` }];
   }
 
   /** Does nothing once it has scanned the whole tree at this `slot`. */

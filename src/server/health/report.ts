@@ -1,6 +1,6 @@
 import type { UndoHistoryShortfall } from '../storage/undo/undo-shortfall-monitor.ts';
 import type { Diagnosis } from './diagnosis.ts';
-import type { ServerPhase, ServiceState, Volume } from './service-state.ts';
+import type { ServerPhase, ServiceState } from './service-state.ts';
 
 interface FeatureLevels {
   /** The level of the ensemble, as far as this server has applied. */
@@ -76,4 +76,9 @@ export interface FollowerStatus {
   readonly isConnected: boolean;
   /** Slots that the leader has and that are not known to be durable there. */
   readonly lagSlots: number;
+}
+
+export interface Volume {
+  readonly freeBytes: number;
+  readonly totalBytes: number;
 }

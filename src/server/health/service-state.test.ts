@@ -1,7 +1,10 @@
 import { expect, it } from 'vitest';
+import type { ReasonCode } from './reasons.ts';
 import { HEALTHY, reasonText, type ServiceFacts, serviceState } from './service-state.ts';
 
 const NO_QUORUM = { code: 'no-quorum', servers: [2, 3] } as const;
+
+const having = (...codes: ReasonCode[]) => ({ conditions: codes.map((code) => ({ code })) });
 
 // The flags are acceptsSessions, acceptsWrites, countsForQuorum and servesReads.
 it.each<[Partial<ServiceFacts>, string, string, string]>([
@@ -20,23 +23,28 @@ it.each<[Partial<ServiceFacts>, string, string, string]>([
   ],
   [{ reachesLeader: false }, '----', 'disconnected', 'leader-unreachable'],
   [{ leavesClientsToFollowers: true }, '-WQ-', 'disconnected', 'leader-serves-no'],
-  [{ isTreeFull: true }, 'S-QR', 'served', 'tree-full'],
-  [{ isDiskFull: true }, 'S--R', 'served', 'disk-full'],
+  [having('tree-full'), 'S-QR', 'served', 'tree-full'],
+  [having('disk-full'), 'S--R', 'served', 'disk-full'],
+  [having('disk-full', 'disk-exhausted'), '---R', 'existing-only', 'disk-exhausted disk-full'],
   [
-    { isDiskFull: true, isDiskExhausted: true },
-    '---R',
-    'existing-only',
-    'disk-exhausted disk-full',
-  ],
-  [
-    { isDiskExhausted: true, hasLeader: false },
+    { ...having('disk-exhausted'), hasLeader: false },
     '----',
     'existing-only',
     'disk-exhausted no-leader',
   ],
-  [{ isDiskExhausted: true, isReadOnly: true }, '---R', 'read-only', 'read-only disk-exhausted'],
-  [{ isDiskStalled: true }, 'SW-R', 'served', 'disk-stalled'],
-  [{ isDiskStalled: true, canApply: false }, '----', 'disconnected', 'cannot-apply disk-stalled'],
+  [
+    { ...having('disk-exhausted'), isReadOnly: true },
+    '---R',
+    'read-only',
+    'read-only disk-exhausted',
+  ],
+  [having('disk-stalled'), 'SW-R', 'served', 'disk-stalled'],
+  [
+    { ...having('disk-stalled'), canApply: false },
+    '----',
+    'disconnected',
+    'cannot-apply disk-stalled',
+  ],
 ])('with %j, the flags are %s and clients are %s', (facts, flags, clients, codes) => {
   const state = serviceState({ ...HEALTHY, ...facts });
   const values = [
@@ -55,27 +63,20 @@ it('adds the values to the constant message', () => {
   expect(reasons.map(reasonText)).toEqual(['no quorum of the current voters (12 s; servers 2, 3)']);
 });
 
-it.each<[Partial<ServiceFacts>, string[]]>([
-  [{ volume: { totalBytes: 3e9, freeBytes: 3e8 } }, []],
-  [{ volume: { totalBytes: 1e9, freeBytes: 9e7 } }, ['low-disk']],
-  [{ volume: { totalBytes: 1e12, freeBytes: 2e9 } }, []],
-  [{ volume: { totalBytes: 1e12, freeBytes: 2e9 }, usedBytes: 1e9 }, ['low-disk']],
-  [{ volume: { totalBytes: 1e9, freeBytes: 9e8 }, hasSnapshotFailed: true }, ['snapshot-failed']],
-  [{ sequenceCounter: 0.75 * 2 ** 31 - 1 }, []],
-  [{ sequenceCounter: 0.75 * 2 ** 31 }, ['sequence-near-end']],
-  [{ hasMembershipMismatch: true }, ['membership-mismatch']],
-  [{ archive: { lagMs: 0, isBehind: false, error: null } }, []],
-  [
-    { archive: { lagMs: 1e5, isBehind: true, error: '503' } },
-    ['archive-failing', 'archive-behind'],
-  ],
-  [{ archive: { lagMs: 0, isBehind: false, error: '404', isMissing: true } }, ['archive-missing']],
-])('with %j, warns of %j and stays in service', (facts, codes) => {
-  expect(serviceState({ ...HEALTHY, ...facts })).toMatchObject({
+it.each<ReasonCode>([
+  'low-disk',
+  'snapshot-failed',
+  'sequence-near-end',
+  'membership-mismatch',
+  'archive-failing',
+  'archive-behind',
+  'archive-missing',
+])('warns of %s and stays in service', (code) => {
+  expect(serviceState({ ...HEALTHY, ...having(code) })).toMatchObject({
     acceptsSessions: true,
     acceptsWrites: true,
     countsForQuorum: true,
-    reasons: codes.map((code) => ({ code, severity: 'warning' })),
+    reasons: [{ code, severity: 'warning' }],
   });
 });
 

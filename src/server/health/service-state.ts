@@ -1,11 +1,5 @@
-import { SEQUENCE_MAX, SEQUENCE_WARNING } from '../../common/base/sequence-limit.ts';
-import { ALERT_THRESHOLDS } from './alert-thresholds.ts';
 import { CLIENT_HANDLING, type ClientHandling } from './reasons/row.ts';
 import { REASONS, type ReasonCode } from './reasons.ts';
-
-const MIB = 2 ** 20;
-const FREE_SHARE_MIN = 0.1;
-const FREE_BYTES_MIN = 2 ** 30;
 
 /** Where the process is in its lifecycle. `running` does not imply that there is a leader. */
 export type ServerPhase =
@@ -57,48 +51,8 @@ export interface ReplicationFacts {
   readonly canApply: boolean;
 }
 
-export interface Volume {
-  readonly freeBytes: number;
-  readonly totalBytes: number;
-  /** The part of `freeBytes` that the history for undo occupies until the space is needed. */
-  readonly historyBytes?: number;
-}
-
-/** The part of an archiver's status that can need an operator. */
-export interface ArchiveFacts {
-  readonly lagMs: number;
-  readonly isBehind: boolean;
-  readonly error?: string | null;
-  readonly isMissing?: boolean;
-  readonly restoreObstacle?: string | null;
-  readonly unreplacedHistories?: readonly string[];
-  readonly missingKeys?: Record<'ofNewestState' | 'ofAnyState', readonly string[]> | null;
-  readonly isRetentionOverdue?: boolean;
-  readonly hasUndeletable?: boolean;
-  readonly isMaintenanceSuspended?: boolean;
-  readonly isDateInDoubt?: boolean;
-}
-
 export interface ServiceFacts extends ReplicationFacts {
   readonly phase: ServerPhase;
-  readonly isDiskFull: boolean;
-  /** The log's reserve is used up too. */
-  readonly isDiskExhausted: boolean;
-  readonly isDiskStalled: boolean;
-  /** Of its volumes, the one with less free space. Null if that is unknown. */
-  readonly volume: Volume | null;
-  /** The size of its files. */
-  readonly usedBytes: number;
-  /** Free space does not show whether the next one fits: a quota or the inodes may be used up. */
-  readonly hasSnapshotFailed: boolean;
-  readonly treeBytes: number;
-  readonly isTreeFull: boolean;
-  /** The highest of any znode. */
-  readonly sequenceCounter: number;
-  /** Its server lines control the membership, and differ from it. */
-  readonly hasMembershipMismatch: boolean;
-  /** Null if it does not archive. */
-  readonly archive: ArchiveFacts | null;
   /** What the other parts of the server report. */
   readonly conditions: readonly Condition[];
 }
@@ -112,17 +66,6 @@ export const HEALTHY: ServiceFacts = {
   isReadOnly: false,
   leavesClientsToFollowers: false,
   canApply: true,
-  isDiskFull: false,
-  isDiskExhausted: false,
-  isDiskStalled: false,
-  volume: null,
-  usedBytes: 0,
-  hasSnapshotFailed: false,
-  treeBytes: 0,
-  isTreeFull: false,
-  sequenceCounter: 0,
-  hasMembershipMismatch: false,
-  archive: null,
   conditions: [],
 };
 
@@ -202,64 +145,7 @@ function conditionsOf(facts: ServiceFacts): Condition[] {
   if (!facts.reachesLeader) codes.push('leader-unreachable');
   if (!facts.canApply) codes.push('cannot-apply');
   if (facts.leavesClientsToFollowers) codes.push('leader-serves-no');
-  if (facts.isDiskExhausted) codes.push('disk-exhausted');
-  if (facts.isDiskFull) codes.push('disk-full');
-  if (facts.isDiskStalled) codes.push('disk-stalled');
-  if (facts.hasSnapshotFailed) codes.push('snapshot-failed');
-  if (facts.isTreeFull) codes.push('tree-full');
-  if (facts.hasMembershipMismatch) codes.push('membership-mismatch');
-  const unreported = codes.filter((code) => !conditions.some((one) => one.code === code));
-  return [
-    ...conditions,
-    ...unreported.map((code) => ({ code })),
-    ...spaceConditions(facts),
-    ...sequenceConditions(facts),
-    ...archiveConditions(facts),
-  ];
-}
-
-function spaceConditions({ volume, usedBytes, treeBytes, isDiskFull }: ServiceFacts): Condition[] {
-  if (volume === null || isDiskFull) return [];
-  const { freeBytes, totalBytes, historyBytes = 0 } = volume;
-  const free = `${Math.floor((freeBytes - historyBytes) / MIB)} MiB free`;
-  const historyMib = Math.floor(historyBytes / MIB);
-  const detail = historyMib === 0 ? free : `${free}, and ${historyMib} MiB of history for undo`;
-  if (freeBytes < Math.min(FREE_SHARE_MIN * totalBytes, FREE_BYTES_MIN + usedBytes))
-    return [{ code: 'low-disk', detail }];
-  const isTight = freeBytes < 2 * treeBytes + ALERT_THRESHOLDS.snapshotMarginMiB * MIB;
-  return isTight ? [{ code: 'low-snapshot-space', detail }] : [];
-}
-
-function sequenceConditions({ sequenceCounter }: ServiceFacts): Condition[] {
-  if (sequenceCounter < SEQUENCE_WARNING) return [];
-  const left = Math.max(0, SEQUENCE_MAX - sequenceCounter);
-  return [{ code: 'sequence-near-end', detail: `${left} left` }];
-}
-
-function archiveConditions({ archive }: ServiceFacts): Condition[] {
-  if (archive === null) return [];
-  const { lagMs, isBehind, isMissing, error = null, restoreObstacle = null } = archive;
-  const behind: Condition[] = isBehind
-    ? [{ code: 'archive-behind', detail: `by ${Math.round(lagMs / 1_000)} s` }]
-    : [];
-  if (isMissing) return [{ code: 'archive-missing' }, ...behind];
-  const failing: Condition[] = error === null ? [] : [{ code: 'archive-failing' }];
-  const blocked: Condition[] =
-    restoreObstacle === null ? [] : [{ code: 'archive-restore-blocked', detail: restoreObstacle }];
-  const conditions = [...failing, ...behind, ...blocked];
-  const { unreplacedHistories: histories = [] } = archive;
-  if (histories.length > 0 && restoreObstacle === null)
-    conditions.push({ code: 'archive-several-histories', detail: histories.join(', ') });
-  const { ofNewestState = [], ofAnyState = [] } = archive.missingKeys ?? {};
-  if (ofAnyState.length > 0) {
-    const code = ofNewestState.length > 0 ? 'archive-key-missing' : 'archive-old-key-missing';
-    conditions.push({ code, detail: `key ${ofAnyState.join(', ')}` });
-  }
-  if (archive.isRetentionOverdue) conditions.push({ code: 'archive-retention-overdue' });
-  if (archive.hasUndeletable) conditions.push({ code: 'archive-objects-undeletable' });
-  if (archive.isMaintenanceSuspended) conditions.push({ code: 'archive-maintenance-suspended' });
-  if (archive.isDateInDoubt) conditions.push({ code: 'archive-date-in-doubt' });
-  return conditions;
+  return [...conditions, ...codes.map((code) => ({ code }))];
 }
 
 function rank(condition: Condition): number {

@@ -9,7 +9,7 @@ import { Paxos } from '../../core/paxos/paxos.ts';
 import { singleNodeOptions } from '../../core/paxos/single-node.test-helper.ts';
 import { CommandFlag } from '../../core/state/command.ts';
 import { State } from '../../core/state/state.ts';
-import { HEALTHY, serviceState } from '../health/service-state.ts';
+import { conditionIf, HEALTHY, serviceState } from '../health/service-state.ts';
 import { testReplica } from '../replica/replica.test-helper.ts';
 import type { Replica, ReplicaOptions } from '../replica/replica.ts';
 import { SessionIdGenerator } from '../replica/sessions/session-ids.ts';
@@ -111,7 +111,11 @@ export class TestServer {
       writable: () => this.writable,
       attachable: () => this.attachable,
       service: () =>
-        serviceState({ ...HEALTHY, isReadOnly: this.readOnly, isDiskExhausted: !this.attachable }),
+        serviceState({
+          ...HEALTHY,
+          isReadOnly: this.readOnly,
+          conditions: conditionIf(!this.attachable, 'disk-exhausted'),
+        }),
       isolation: () => this.isolation,
       memoryFull: () => this.memoryFull,
     };

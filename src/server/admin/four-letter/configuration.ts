@@ -14,9 +14,9 @@ export function configurationText(status: ProcessStatus): string {
     `clientPort=${status.clientPort}`,
     `secureClientPort=${status.securePort}`,
     `dataDir=${pathsOf(config.dataDir).own}`,
-    `dataDirSize=${status.dataDirBytes()}`,
+    `dataDirSize=${status.diskUsage.dataDir.bytes}`,
     `dataLogDir=${pathsOf(config.dataLogDir).own}`,
-    `dataLogSize=${status.logDirBytes()}`,
+    `dataLogSize=${status.diskUsage.logDir.bytes}`,
     `tickTime=${config.tickTimeMs}`,
     `maxClientCnxns=${config.maxClientCnxns}`,
     `minSessionTimeout=${config.minSessionTimeoutMs}`,
@@ -51,7 +51,7 @@ export function environmentText(status: ProcessStatus): string {
 
 /** `dirs`. */
 export function directoriesText(status: ProcessStatus): string {
-  return `datadir_size: ${status.dataDirBytes()}\nlogdir_size: ${status.logDirBytes()}\n`;
+  return `datadir_size: ${status.diskUsage.dataDir.bytes}\nlogdir_size: ${status.diskUsage.logDir.bytes}\n`;
 }
 
 /** `hash`: a digest is a signed 64-bit number. */

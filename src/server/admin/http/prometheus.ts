@@ -33,9 +33,9 @@ export function metricsResponse(
   for (const [code, severity] of new Map(service.reasons.map((one) => [one.code, one.severity])))
     sink.sample('quoll_reason', 'gauge', `{reason="${code}",severity="${severity}"}`, 1);
   sink.gauge('quoll_is_leader', Number(mode === 'leader'));
-  sink.gauge('quoll_data_dir_bytes', status.dataDirBytes());
-  sink.gauge('quoll_log_dir_bytes', status.logDirBytes());
-  const volume = status.volume();
+  sink.gauge('quoll_data_dir_bytes', status.diskUsage.dataDir.bytes);
+  sink.gauge('quoll_log_dir_bytes', status.diskUsage.logDir.bytes);
+  const volume = status.diskUsage.volume;
   if (volume !== null) sink.gauge('quoll_disk_free_bytes', volume.freeBytes);
   sink.counter('process_cpu_seconds_total', (user + system) / 1e6);
   const { rss, heapTotal, heapUsed, external } = process.memoryUsage();

@@ -17,6 +17,7 @@ import { errorOf } from '../../../common/base/error-of.ts';
 import { sleep } from '../../../common/io/clock.ts';
 import { LogRateLimiter } from '../../../common/io/log-rate-limiter.ts';
 import { type PeriodicTask, schedulerOf } from '../../../common/io/scheduler.ts';
+import { type Condition, conditionIf } from '../../health/service-state.ts';
 import { GENESIS, parseIndexName, pointOf } from '../names.ts';
 import type {
   ArchiverRole,
@@ -30,7 +31,6 @@ import { GapLinker } from './gap-linker.ts';
 import { LogUpload } from './log-upload.ts';
 import { LivenessMarkWriter } from './marks.ts';
 import { MissingArchiveDetector } from './missing-archive.ts';
-import type { MissingKeys } from './missing-keys.ts';
 import { ResumePointFile } from './resume-point-file.ts';
 import type { UploadOptions } from './source.ts';
 import { UploadTaskScheduler } from './task-scheduler.ts';
@@ -54,48 +54,13 @@ const UNANSWERED_MS = 10_000;
 const FAILURES_BEFORE_STANDBY = 3;
 const WARN_EVERY_MS = 60_000;
 const BEHIND_MS = 30_000;
-/** In periods of maintenance. The mark of an earlier uploader delays expiry by one. */
-const OVERDUE_PERIODS = 6;
 const FLUSH_MS = 2_000;
 const FLUSH_POLL_MS = 10;
 /** A flush that lasts looks this often for a gap. Peers no longer announce their uploads then. */
 const FLUSH_LINK_MS = 200;
 
-export interface ArchiveStatus {
-  /** The age of the oldest applied write that this server does not know to be restorable. */
-  readonly lagMs: number;
-  /** The lag is longer than any working store explains. */
-  readonly isBehind: boolean;
-  readonly isUploader: boolean;
-  /** The last failure, while the archive is behind because of it. */
-  readonly error: string | null;
-  /** The URL no longer leads to the archive that this server has seen there. */
-  readonly isMissing: boolean;
-  readonly restoresAtBootstrap: boolean;
-  /** What would block `restoreAtBootstrap`. Only the uploader checks the histories. */
-  readonly restoreObstacle: string | null;
-  /** The ids of the histories that no other has replaced. Only the uploader checks them. */
-  readonly unreplacedHistories: readonly string[];
-  /** Only the uploader checks the keys. */
-  readonly missingKeys: MissingKeys | null;
-  /** Obsolete objects that the store forbids the uploader to delete. */
-  readonly undeleted: number;
-  /** For how long the uploader has had to keep objects beyond the retention. */
-  readonly overdueMs: number;
-  /** That has lasted longer than changes of the uploader explain. */
-  readonly isRetentionOverdue: boolean;
-  /** The store forbids deleting objects although their retention has ended. */
-  readonly hasUndeletable: boolean;
-  readonly isMaintenanceSuspended: boolean;
-  /** The uploader has found a date that the store's clock or other objects contradict. */
-  readonly isDateInDoubt: boolean;
-  readonly failures: number;
-  readonly uploads: number;
-  readonly uploadedBytes: number;
-}
-
 /** Archives one replica's log, as the uploader or as a standby. */
-export class Archiver implements ArchiveStatus {
+export class Archiver {
   failures = 0;
   private readonly options: UploadOptions;
   private readonly progress: UploadProgress;
@@ -165,6 +130,7 @@ export class Archiver implements ArchiveStatus {
     return this.role === 'uploader';
   }
 
+  /** The age of the oldest applied write that this server does not know to be restorable. */
   get lagMs(): number {
     const { nowMs } = this;
     const sinceMs =
@@ -172,10 +138,12 @@ export class Archiver implements ArchiveStatus {
     return Math.round(nowMs - Math.min(sinceMs, this.progress.pendingSinceMs ?? nowMs));
   }
 
+  /** The lag is longer than any working store explains. */
   get isBehind(): boolean {
     return this.lagMs > this.options.intervalMs + BEHIND_MS;
   }
 
+  /** The last failure, while the archive is behind because of it. */
   get error(): string | null {
     const { listing } = this;
     if (this.failuresInRow > 0 || this.taskScheduler.unprotectedSinceMs !== null)
@@ -184,6 +152,7 @@ export class Archiver implements ArchiveStatus {
     return isSilent ? 'the store has not answered since the server started' : null;
   }
 
+  /** The URL no longer leads to the archive that this server has seen there. */
   get isMissing(): boolean {
     return this.missingDetector.missingSinceMs !== null;
   }
@@ -192,6 +161,7 @@ export class Archiver implements ArchiveStatus {
     return this.options.restoresAtBootstrap;
   }
 
+  /** What would block `restoreAtBootstrap`. Only the uploader checks the histories. */
   get restoreObstacle(): string | null {
     const { unknownKeyId } = this.tipTracker;
     if (!this.restoresAtBootstrap) return null;
@@ -201,37 +171,31 @@ export class Archiver implements ArchiveStatus {
     return this.taskScheduler.maintenance.restoreCheck.obstacle;
   }
 
-  get unreplacedHistories(): readonly string[] {
-    return this.isUploader ? this.taskScheduler.maintenance.restoreCheck.unreplaced : [];
-  }
-
-  get missingKeys(): MissingKeys | null {
-    return this.isUploader ? this.taskScheduler.maintenance.missingKeys : null;
-  }
-
+  /** Obsolete objects that the store forbids the uploader to delete. */
   get undeleted(): number {
     return this.isUploader ? this.taskScheduler.maintenance.cleanup.undeleted : 0;
   }
 
+  /** For how long the uploader has had to keep objects beyond the retention. */
   get overdueMs(): number {
     return this.isUploader ? this.taskScheduler.maintenance.cleanup.overdueMs : 0;
   }
 
-  get isRetentionOverdue(): boolean {
-    return this.overdueMs > OVERDUE_PERIODS * this.options.tuning.maintenanceMs;
-  }
-
-  get hasUndeletable(): boolean {
-    const { undeletedMs } = this.taskScheduler.maintenance.cleanup;
-    return this.isUploader && undeletedMs > OVERDUE_PERIODS * this.options.tuning.maintenanceMs;
-  }
-
-  get isMaintenanceSuspended(): boolean {
-    return this.isUploader && this.taskScheduler.maintenance.isSuspended;
-  }
-
-  get isDateInDoubt(): boolean {
-    return this.isUploader && this.taskScheduler.maintenance.cleanup.isDateInDoubt;
+  get conditions(): Condition[] {
+    const { lagMs, isBehind, restoreObstacle } = this;
+    const behind: Condition[] = isBehind
+      ? [{ code: 'archive-behind', detail: `by ${Math.round(lagMs / 1_000)} s` }]
+      : [];
+    if (this.isMissing) return [{ code: 'archive-missing' }, ...behind];
+    const conditions = [...conditionIf(this.error !== null, 'archive-failing'), ...behind];
+    if (restoreObstacle !== null)
+      conditions.push({ code: 'archive-restore-blocked', detail: restoreObstacle });
+    if (!this.isUploader) return conditions;
+    const { maintenance } = this.taskScheduler;
+    const histories = maintenance.restoreCheck.unreplaced;
+    if (histories.length > 0 && restoreObstacle === null)
+      conditions.push({ code: 'archive-several-histories', detail: histories.join(', ') });
+    return [...conditions, ...maintenance.conditions];
   }
 
   get uploads(): number {

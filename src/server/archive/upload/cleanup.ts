@@ -1,5 +1,6 @@
 import { LogRateLimiter } from '../../../common/io/log-rate-limiter.ts';
 import { ObjectStoreError } from '../../../common/io/object-store.ts';
+import { type Condition, conditionIf } from '../../health/service-state.ts';
 import { StorageError } from '../../storage/errors.ts';
 import type { Catalog, Chain } from '../catalog.ts';
 import { encodeLog, type LogObjectContent, NO_DIGEST, readLog } from '../log-object.ts';
@@ -12,6 +13,8 @@ import { RetentionClockCheck } from './retention-clock-check.ts';
 const WARN_EVERY_MS = 3_600_000;
 /** In periods of maintenance. After that, a new listing must show whether a clone has appeared. */
 const PLAN_PERIODS = 12;
+/** In periods of maintenance. The mark of an earlier uploader delays expiry by one. */
+const OVERDUE_PERIODS = 6;
 /** So many objects of a span are planned at once. */
 const BATCH_OBJECTS = 1_024;
 
@@ -24,11 +27,11 @@ export class ArchiveCleanup {
   /** What the last run would have deleted, had the store allowed it. */
   undeleted = 0;
   /** For how long the first of those objects had been past the retention. */
-  undeletedMs = 0;
+  private undeletedMs = 0;
   /** For how long the objects that the last run had to keep were past the retention. */
   overdueMs = 0;
   /** The last run has found a date that another source contradicts. */
-  isDateInDoubt = false;
+  private isDateInDoubt = false;
   /**
    * Where the objects began that the last run removed. If a clone removed its side of a fork at the
    * same time, only this shows whose the objects before the fork are.
@@ -43,6 +46,15 @@ export class ArchiveCleanup {
     this.options = options;
     this.clockCheck = new RetentionClockCheck(options.clock, options.retentionMs);
     this.warnings = new LogRateLimiter(options.clock, WARN_EVERY_MS);
+  }
+
+  get conditions(): Condition[] {
+    const limitMs = OVERDUE_PERIODS * this.options.tuning.maintenanceMs;
+    return [
+      ...conditionIf(this.overdueMs > limitMs, 'archive-retention-overdue'),
+      ...conditionIf(this.undeletedMs > limitMs, 'archive-objects-undeletable'),
+      ...conditionIf(this.isDateInDoubt, 'archive-date-in-doubt'),
+    ];
   }
 
   /** False if work remains that needs a new listing. */

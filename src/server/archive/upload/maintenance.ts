@@ -1,5 +1,6 @@
 import { hexOf } from '../../../common/base/bytes.ts';
 import { readAncestors } from '../../cluster/lineage/ancestors-file.ts';
+import { type Condition, conditionIf } from '../../health/service-state.ts';
 import { Catalog, type Chain } from '../catalog.ts';
 import { hostKey } from '../hosts.ts';
 import { ListingTooLargeError } from '../listing.ts';
@@ -10,7 +11,7 @@ import type { IndexEntry } from '../span.ts';
 import { restAfterListingMs } from '../tuning.ts';
 import { ArchiveCleanup } from './cleanup.ts';
 import { linkStrayHeads } from './links.ts';
-import { findMissingKeys, keyIdsOf, type MissingKeys } from './missing-keys.ts';
+import { findMissingKeys, keyIdsOf } from './missing-keys.ts';
 import type { UploadParts } from './parts.ts';
 import { RestoreCheck } from './restore-check.ts';
 
@@ -41,7 +42,7 @@ export class ArchiveMaintenance {
   /** Monotonic time before which no full run begins; 0 while the archive is short. */
   restsUntilMs = 0;
   /** As of the last listing. */
-  missingKeys: MissingKeys | null = null;
+  private missingKeys: Condition[] = [];
   readonly cleanup: ArchiveCleanup;
   readonly restoreCheck: RestoreCheck;
   private readonly options: UploadParts;
@@ -55,6 +56,11 @@ export class ArchiveMaintenance {
     this.options = options;
     this.cleanup = new ArchiveCleanup(options);
     this.restoreCheck = new RestoreCheck(options);
+  }
+
+  get conditions(): Condition[] {
+    const suspended = conditionIf(this.isSuspended, 'archive-maintenance-suspended');
+    return [...this.missingKeys, ...this.cleanup.conditions, ...suspended];
   }
 
   async run(tip: LogPoint, onNeed: OnNeed): Promise<void> {

@@ -55,7 +55,10 @@ it('blames a lack of CPU time before the network', () => {
 
 it('does not advise a larger volume while the volume has free space', () => {
   const full = (freeBytes: number) =>
-    findings({}, { isDiskFull: true, more: { health: { volume: { freeBytes } } } })[0];
+    findings(
+      {},
+      { conditions: [{ code: 'disk-full' }], more: { health: { volume: { freeBytes } } } },
+    )[0];
   expect(full(2e9).message).toContain('inodes or a disk quota');
   expect(full(2e9).advice).toContain('df -i');
   expect(full(4_096).advice).toContain('enlarge the volume');
@@ -65,15 +68,12 @@ it('explains delayed writes by the disk of the same server', () => {
   const delayed = { conditions: [{ code: 'writes-delayed' }] };
   const adviceOf = (facts: object) =>
     findings({}, facts).find(({ reason }) => reason === 'writes-delayed').advice;
-  expect(adviceOf({ ...delayed, isDiskStalled: true })).toContain('about its disk');
+  expect(adviceOf({ conditions: [...delayed.conditions, { code: 'disk-stalled' }] })).toContain(
+    'about its disk',
+  );
   const lost = { conditions: [...delayed.conditions, { code: 'data-directory-lost' }] };
   expect(adviceOf(lost)).toContain('about its disk');
   expect(adviceOf(delayed)).toContain('slow link');
-});
-
-it('gives the free space that the table shows, apart from the history for undo', () => {
-  const volume = { totalBytes: 2 ** 33, freeBytes: 300 * 2 ** 20, historyBytes: 200 * 2 ** 20 };
-  expect(findings({ volume })[0].message).toContain('(100 MiB free, and 200 MiB of history');
 });
 
 it('does not call a follower behind whose lag is 0, when only its disk is', () => {

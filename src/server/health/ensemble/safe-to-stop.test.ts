@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { HEALTHY, serviceState } from '../service-state.ts';
+import { conditionIf, HEALTHY, serviceState } from '../service-state.ts';
 import { judgeStop } from './safe-to-stop.ts';
 
 /** Server 1 leads. `faults` is by server. The cut `2>3` means that 2 ignores the vote of 3. */
@@ -20,13 +20,14 @@ function judge(faults: string[], serverId: number, quorum = {}, cuts: string[] =
         ...HEALTHY,
         phase: faults[id - 1] === 'stopping' ? 'stopping' : 'running',
         lagMs: faults[id - 1] === 'late' ? 4_000 : 300,
-        isDiskFull: faults[id - 1] === 'full',
-        isDiskStalled: faults[id - 1].includes('stalled'),
-        conditions: faults[id - 1].includes('rejected by 1')
-          ? [{ code: 'peer-handshake-failed', servers: [1] }]
-          : faults[id - 1] === 'unreadable key'
-            ? [{ code: 'reload-failed' }]
-            : [],
+        conditions: [
+          ...(faults[id - 1].includes('rejected by 1')
+            ? [{ code: 'peer-handshake-failed', servers: [1] }]
+            : []),
+          ...conditionIf(faults[id - 1] === 'unreadable key', 'reload-failed'),
+          ...conditionIf(faults[id - 1] === 'full', 'disk-full'),
+          ...conditionIf(faults[id - 1].includes('stalled'), 'disk-stalled'),
+        ],
       }),
       followers: id === 1 ? followers : null,
       votesWith:

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { HEALTHY, serviceState } from '../service-state.ts';
+import { conditionIf, HEALTHY, serviceState } from '../service-state.ts';
 import { assess } from './assess.ts';
 
 /** Server 1 leads, and server 2 is in the given state. */
@@ -20,7 +20,7 @@ function tolerated(size: number, second: string, broken: number[][]) {
       service: serviceState({
         ...HEALTHY,
         hasLeadersLog: !isBehind,
-        isDiskStalled: state === 'stalled',
+        conditions: conditionIf(state === 'stalled', 'disk-stalled'),
       }),
       votesWith: ids.filter(isLinked),
     };

@@ -92,6 +92,7 @@ export class DiskFaultPolicy {
     return this.options.hasDiskSpace() ? 'quorum' : 'own';
   }
 
+  /** The log's reserve is used up too. */
   get isExhausted(): boolean {
     return this.options.isExhausted();
   }
@@ -124,6 +125,9 @@ export class DiskFaultPolicy {
     if (this.fullDisk === 'quorum') conditions.push({ code: 'quorum-disks-full' });
     if (this.isBlocked && this.awaitsSpace) conditions.push({ code: 'awaiting-disk-space' });
     if (!hasDiskSpace() && this.acceptsWrites) conditions.push({ code: 'reserve-in-use' });
+    if (this.isExhausted) conditions.push({ code: 'disk-exhausted' });
+    if (this.fullDisk === 'own') conditions.push({ code: 'disk-full' });
+    if (this.isStalled) conditions.push({ code: 'disk-stalled' });
     return conditions;
   }
 

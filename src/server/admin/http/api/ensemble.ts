@@ -183,7 +183,7 @@ function statsOf({ status }: HttpHost): Stats {
     residentBytes: process.memoryUsage.rss(),
     treeBytes: state.tree.bytesUsed,
     archiveLagMs: status.archive?.lagMs ?? null,
-    diskBytes: status.usedBytes(),
+    diskBytes: status.diskUsage.usedBytes,
     znodes: state.tree.count,
     sessions: state.sessions.size,
     connections: connections.size,

@@ -49,8 +49,8 @@ const COMMANDS: readonly Command[] = [
   {
     names: ['dirs'],
     run: serving(({ port: { status } }) => ({
-      datadir_size: status.dataDirBytes(),
-      logdir_size: status.logDirBytes(),
+      datadir_size: status.diskUsage.dataDir.bytes,
+      logdir_size: status.diskUsage.logDir.bytes,
     })),
   },
   { names: ['dump'], run: dump },
