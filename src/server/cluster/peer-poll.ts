@@ -36,13 +36,13 @@ export interface PollResult<T> {
 }
 export type AnsweredPoll<T> = PollResult<T> & { readonly reply: T };
 
-class Row<T> {
+export class Row<T> {
   state: PollResult<T>['state'] = 'unasked';
   hasReacted = false;
   refusal: string | null = null;
   lastReply: { readonly reply: T; readonly atMs: number } | null = null;
   tookMs = 0;
-  askedMs = -Infinity;
+  askedMs: number = -Infinity;
   inFlight = 0;
   /** Questions whose handshake is running, including those that already count as silent. */
   handshakes = 0;
@@ -57,6 +57,9 @@ class Row<T> {
     this.refusal = null;
   }
 }
+
+/** What a poll has learned, without its questions in flight. */
+export type PollMemory = ReadonlyMap<string, Partial<Row<unknown>>>;
 
 export interface PeerPoller extends Pick<Hello, 'serverId' | 'identity'> {
   readonly peerIo: PeerIo;
@@ -74,10 +77,17 @@ export class PeerPoll {
   private readonly timers = new Set<() => void>();
   private readonly rows = new Map<string, Row<unknown>>();
 
-  constructor(self: PeerPoller, clock: Clock) {
+  constructor(self: PeerPoller, clock: Clock, memory: PollMemory = new Map()) {
+    for (const [key, row] of memory) this.rows.set(key, Object.assign(new Row(), row));
     this.self = self;
     this.clock = clock;
     this.rpcClient = new PeerRpcClient(self.peerIo, clock);
+  }
+
+  get memory(): PollMemory {
+    return new Map(
+      [...this.rows].map(([key, row]) => [key, { ...row, inFlight: 0, handshakes: 0 }]),
+    );
   }
 
   read<T>(topic: Topic<T>, peers: readonly PeerAddress[]): PollResult<T>[] {

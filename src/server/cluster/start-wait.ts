@@ -7,11 +7,13 @@ import type { Timeouts } from '../config/timeouts.ts';
 export class StartWait {
   private readonly timeouts: Timeouts;
   private readonly nowMs: () => number;
-  private spentMs = 0;
+  /** By the checks that have ended. */
+  spentMs: number;
   /** When the running check began; null between checks. */
   private begunAtMs: number | null = null;
 
-  constructor(timeouts: Timeouts, nowMs: () => number) {
+  constructor(timeouts: Timeouts, nowMs: () => number, spentMs = 0) {
+    this.spentMs = spentMs;
     this.timeouts = timeouts;
     this.nowMs = nowMs;
   }

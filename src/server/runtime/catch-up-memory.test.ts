@@ -1,12 +1,15 @@
-import { readdirSync } from 'node:fs';
+import { randomBytes } from 'node:crypto';
+import { readdirSync, writeFileSync } from 'node:fs';
 import { expect, it, onTestFinished } from 'vitest';
 import { ensembleOf, type TestEnsemble } from '../../../test/kit/ensemble.test-helper.ts';
 import type { TestRun } from '../../../test/kit/running-server.test-helper.ts';
 import { until } from '../../../test/kit/waiting.test-helper.ts';
+import { escapePath } from '../../common/base/platform.test-helper.ts';
 import { State } from '../../core/state/state.ts';
 import { TreeLoader } from '../../core/state/tree/loader.ts';
 import type { Tree } from '../../core/state/tree/tree.ts';
 import { connect } from '../../entry/client.ts';
+import { TestCa } from '../security/tls/certificates.test-helper.ts';
 
 const MIB = 2 ** 20;
 /** The limit that marks the trees of the server that catches up. */
@@ -57,8 +60,21 @@ async function caughtUp(ensemble: TestEnsemble, run: TestRun): Promise<void> {
   await until(async () => (await zxidOf(run)) === (await zxidOf(ensemble.run(1))));
 }
 
-it('a server with a nearly full tree frees it before it loads the snapshot of a peer', async () => {
-  const ensemble = await ensembleOf(LINES, {
+/** The keys and certificates belong to the process, so their listeners could keep the tree. */
+async function secured(): Promise<string[]> {
+  const ca = await TestCa.create();
+  const own = await ca.issue('member', { hosts: ['127.0.0.1'] });
+  writeFileSync(`${ca.directory}/keys`, randomBytes(32).toString('base64'));
+  return [
+    'sslQuorum=true',
+    `ssl.quorum.keyStore.location=${escapePath(own.path)}`,
+    `ssl.quorum.trustStore.location=${escapePath(ca.path)}`,
+    `gossip.keyFile=${escapePath(ca.directory)}/keys`,
+  ];
+}
+
+it('a server with a nearly full tree frees it before it loads the snapshot of a peer, over TLS', async () => {
+  const ensemble = await ensembleOf([...LINES, ...(await secured())], {
     size: 2,
     role: (id) => (id === 2 ? ':observer' : ''),
     linesOf: (id) =>
@@ -81,4 +97,5 @@ it('a server with a nearly full tree frees it before it loads the snapshot of a 
   await caughtUp(ensemble, ensemble.run(2));
   expect(held).toEqual([0]);
   expect(await ensemble.run(2).figure('quoll_tree_bytes')).toBeGreaterThan(0.9 * LIMIT);
+  await until(async () => (await ensemble.run(2).word('mbrs')).match(/^alive/gm)?.length === 2);
 }, 120_000);

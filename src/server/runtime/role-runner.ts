@@ -1,9 +1,9 @@
-import { errorOf } from '../../common/base/error-of.ts';
 import { sleep } from '../../common/io/clock.ts';
 import type { Disk } from '../../common/io/disk.ts';
 import { isDiskError } from '../../common/io/disk.ts';
 import type { State } from '../../core/state/state.ts';
 import type { ProcessStatus } from '../admin/process-status.ts';
+import type { LogPinClient } from '../cluster/catch-up/log-pin-client.ts';
 import type { ServerConfig } from '../config/server-config.ts';
 import type { Recovered } from '../datadir/recover.ts';
 import { unusable } from '../datadir/unusable.ts';
@@ -13,7 +13,7 @@ import { isFormatted } from '../storage/superblock/superblock.ts';
 import type { ClientListener } from './client-listener.ts';
 import { DataDirectory } from './disk/data-directory.ts';
 import { DISK_FULL_RETRY_MS } from './disk/policy.ts';
-import { CurrentStateHolder } from './instance/current-state-holder.ts';
+import type { PreviousTree } from './instance/previous-tree.ts';
 import { ReplicaInstance, type ReplicaInstanceOptions } from './instance/replica-instance.ts';
 import type { RoleIo } from './io.ts';
 import { genesisOf } from './roles/bootstrap.ts';
@@ -26,24 +26,24 @@ const REPLACED = 'the directory was removed or replaced while the server waited 
 export interface RoleHost extends Pick<ReplicaInstanceOptions, 'onFatal' | 'onStartOver'> {
   readonly status: ProcessStatus;
   readonly listener: ClientListener;
+  readonly logPin: LogPinClient;
+  readonly previousTree: PreviousTree;
   /** Aborted when the process shuts down or fails. */
   readonly ending: AbortSignal;
   /** Shuts the process down gracefully, and ends it with this error. */
   readonly closeWith: (error: Error) => void;
 }
 
-/** Runs one role, one replica instance at a time. Installing a peer's snapshot starts the next. */
+/** Runs one role and its replica instance. */
 export class RoleRunner {
   instance: ReplicaInstance | null = null;
-  private readonly config: ServerConfig;
+  readonly config: ServerConfig;
   private readonly io: RoleIo;
-  private readonly role: ServerRole;
+  readonly role: ServerRole;
   private readonly host: RoleHost;
   private readonly directory: DataDirectory;
   private storage: Storage | null = null;
   private lateWrites: LateZooKeeperWriteDetector | null = null;
-  private readonly state = new CurrentStateHolder();
-  private pendingRestart: Promise<void> = Promise.resolve();
 
   constructor(config: ServerConfig, io: RoleIo, role: ServerRole, host: RoleHost) {
     this.config = config;
@@ -125,10 +125,7 @@ export class RoleRunner {
   /** A graceful shutdown. Call it after `ending` has been aborted. */
   async close(): Promise<void> {
     try {
-      await this.pendingRestart;
       await this.instance?.close();
-      // A snapshot install may have started a restart meanwhile; it opens no new instance.
-      await this.pendingRestart;
     } finally {
       this.stopTimers();
       await this.role.close();
@@ -147,6 +144,7 @@ export class RoleRunner {
 
   stopTimers(): void {
     this.lateWrites?.stop();
+    this.host.status.lateWrites = { isDetected: false };
     this.io.peerSecurity?.stop();
   }
 
@@ -176,64 +174,14 @@ export class RoleRunner {
       hasDiskSpace: () => directory.hasDiskSpace,
       onFatal,
       onStartOver,
-      onRestart: () => {
-        io.logger.info({}, 'restarting the replica from the received snapshot');
-        this.pendingRestart = this.restart();
-      },
     });
     this.instance = instance;
     const genesis = await genesisOf(storage);
-    this.state.set(recovered.state);
+    const { state } = recovered;
     const { clusterId } = storage.identity;
-    io.peerSecurity?.setMembership(this.state.membership);
-    role.serveBootstrap(clusterId, genesis, this.state.membership);
+    io.peerSecurity?.setMembership(() => state.membership);
+    role.serveBootstrap(clusterId, genesis, () => state.membership);
     await instance.open();
     status.enter('running');
-  }
-
-  /** Starts the next instance from disk. A full disk is retried, since space may be freed. */
-  private async restart(): Promise<void> {
-    const { ending, onFatal } = this.host;
-    try {
-      await this.abandonInstance();
-      this.forgetInstance();
-      // After a failure, only another process may recover this disk.
-      while (!ending.aborted && !(await this.tryReopen())) {
-        await sleep(this.io.clock, DISK_FULL_RETRY_MS);
-      }
-    } catch (error) {
-      if (error !== ending.reason) onFatal(errorOf(error));
-    }
-  }
-
-  /**
-   * Drops the abandoned instance, since the memory may not suffice for two states. The
-   * received snapshot is verified and durable by now, and the next instance reads only the disk.
-   */
-  private forgetInstance(): void {
-    const { status, ending } = this.host;
-    // The shutdown reports the failure of an instance.
-    if (ending.aborted || this.instance?.failure != null) return;
-    this.instance = null;
-    this.role.forgetInstance();
-    status.detach('installing-snapshot');
-  }
-
-  /** False if recovery needs disk space and there is none. */
-  private async tryReopen(): Promise<boolean> {
-    try {
-      const storage = await this.directory.open(null);
-      this.storage = storage;
-      // Not earlier: until now the guarded disk referred to the old storage, and so to the state.
-      if (this.instance === null) await this.state.release(this.io);
-      await this.startInstance(storage, await this.directory.recover(storage, this.host.ending));
-      return true;
-    } catch (error) {
-      await this.closeStorage();
-      if (!isDiskError(error, 'ENOSPC')) throw error;
-      const message = 'disk full: cannot restart from the received snapshot; free disk space';
-      this.io.logger.error({}, message);
-      return false;
-    }
   }
 }

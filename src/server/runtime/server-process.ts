@@ -1,16 +1,23 @@
 import { errorOf } from '../../common/base/error-of.ts';
-import { sleep } from '../../common/io/clock.ts';
+import { inTime, sleep } from '../../common/io/clock.ts';
 import { withResolvers } from '../../common/io/resolvers.ts';
 import { startTask } from '../../common/io/scheduler.ts';
 import { type ProcessSource, ProcessStatus } from '../admin/process-status.ts';
 import { withArchiveKeys } from '../archive/open.ts';
-import { RESTARTING, type StartOver, type StartOverRequest } from '../cluster/start-over.ts';
+import { LogPinClient } from '../cluster/catch-up/log-pin-client.ts';
+import {
+  RESTARTING,
+  type SnapshotInstall,
+  type StartOver,
+  type StartOverRequest,
+} from '../cluster/start-over.ts';
 import { KeyFile } from '../cluster/transport/key-file.ts';
 import { hasSecretFiles } from '../config/secret-files.ts';
 import type { ServerConfig } from '../config/server-config.ts';
 import type { Expiring } from '../replica/leader-duties.ts';
 import { SaslService } from '../security/sasl/service.ts';
 import { ClientListener } from './client-listener.ts';
+import { PreviousTree } from './instance/previous-tree.ts';
 import type { Io } from './io.ts';
 import { beginArchiveCommand } from './operator/begin-archive.ts';
 import { clientCommands } from './operator/clients.ts';
@@ -20,12 +27,15 @@ import { healthCommand } from './operator/health.ts';
 import { LineageCommands } from './operator/lineage-commands.ts';
 import { transferCommand } from './operator/transfer-leadership.ts';
 import type { RoleRunner } from './role-runner.ts';
+import type { Carried } from './roles/carried.ts';
 import { addSampledConditions } from './sampled-conditions.ts';
 import { checkPackagedDirectories } from './seed/packaged-directories.ts';
 import { startRole } from './startup/role-start.ts';
 import { warnOfTemporaryVolumes } from './startup/volumes.ts';
 
 const SERVING_POLL_MS = 10;
+/** How long a shutdown waits for the installation of a snapshot, because the disk may hang. */
+const INSTALL_MS_MAX = 10_000;
 
 export interface RunningServer {
   readonly address: string;
@@ -59,6 +69,9 @@ export class ServerProcess implements RunningServer {
   private readonly listener: ClientListener;
   private readonly lineage: LineageCommands;
   private readonly ending = new AbortController();
+  private readonly logPin: LogPinClient;
+  private readonly previousTree = new PreviousTree();
+  private installing: Promise<unknown> = Promise.resolve();
   private runner: RoleRunner | null = null;
   /** The start in progress. Never rejects. */
   private starting: Promise<unknown> = Promise.resolve();
@@ -69,6 +82,7 @@ export class ServerProcess implements RunningServer {
   constructor(config: ServerConfig, io: Io) {
     this.config = config;
     this.io = io;
+    this.logPin = new LogPinClient(io.clock);
     this.lineage = new LineageCommands(config, io, () => this.status.serving());
     const source: ProcessSource = {
       tls: (service) => io.security?.status(service) ?? null,
@@ -160,7 +174,7 @@ export class ServerProcess implements RunningServer {
     return this.runner?.instance?.expireSession(high, low) ?? 'notLeading';
   }
 
-  startOver(request: StartOverRequest): Promise<void> {
+  startOver(request: StartOverRequest | SnapshotInstall): Promise<void> {
     const instance = this.runner?.instance;
     return instance?.startOver(request) ?? Promise.reject(new Error('the server is restarting'));
   }
@@ -202,43 +216,81 @@ export class ServerProcess implements RunningServer {
     this.io = { ...this.io, keyFile };
   }
 
-  private async startRole(io: Io): Promise<void> {
-    const { config, status, listener } = this;
-    this.runner = await startRole(config, io, {
-      status,
-      listener,
-      lineage: this.lineage,
-      ending: this.ending.signal,
-      openHttp: async () => {
-        this.httpOpened ??= io.http?.open(status);
-        await this.httpOpened;
+  private async startRole(
+    io: Io,
+    config = this.config,
+    carried: Carried | null = null,
+  ): Promise<void> {
+    const { status, listener, logPin, previousTree } = this;
+    this.runner = await startRole(
+      config,
+      io,
+      {
+        status,
+        listener,
+        logPin,
+        previousTree,
+        lineage: this.lineage,
+        ending: this.ending.signal,
+        openHttp: async () => {
+          this.httpOpened ??= io.http?.open(status);
+          await this.httpOpened;
+        },
+        onFatal: (error) => this.end(error),
+        closeWith: (error) => void this.closeWith(error),
+        onStartOver: (request, quiesced) => this.restart(request, quiesced),
       },
-      onFatal: (error) => this.end(error),
-      closeWith: (error) => void this.closeWith(error),
-      onStartOver: (request, quiesced) => this.restart(request, quiesced),
-    });
+      carried,
+    );
     // The first instance may have failed already.
     if (status.phase === 'stopped') this.runner.stopTimers();
   }
 
   /** `quiesced` resolves when the instance has stopped serving and writing. */
-  private restart({ reason, change }: StartOverRequest, quiesced: Promise<void>): Promise<void> {
-    this.io.logger.warn({ reason }, RESTARTING);
-    const stopped = Promise.all([this.starting, quiesced]).then(() => this.stopRole());
-    const changed = stopped.then(change);
+  private restart(
+    request: StartOverRequest | SnapshotInstall,
+    quiesced: Promise<void>,
+  ): Promise<void> {
+    if ('install' in request) return this.install(quiesced.then(request.install));
+    this.io.logger.warn({ reason: request.reason }, RESTARTING);
+    this.logPin.end();
+    const stopped = Promise.all([this.starting, quiesced]).then(() => this.stopRole('starting'));
+    const changed = stopped.then(request.change);
     this.starting = stopped
       .then(() => Promise.allSettled([changed]))
       .then(() => this.startAgain())
-      .catch((error: unknown) => {
-        if (error !== this.ending.signal.reason) this.end(errorOf(error));
-      });
+      .catch((error: unknown) => this.startFailed(error));
     return changed;
   }
 
-  private async stopRole(): Promise<void> {
-    const { runner } = this;
+  private async install(installed: Promise<unknown>): Promise<void> {
+    this.installing = Promise.allSettled([installed]);
+    this.starting = Promise.all([this.starting, this.installing])
+      .then(async () => {
+        this.io.logger.info({}, 'restarting the replica from the received snapshot');
+        const config = this.runner?.role.isDynamic ? this.config : this.runner?.config;
+        const carried = this.runner?.role.carry();
+        await this.stopRole('installing-snapshot');
+        if (this.ending.signal.aborted) return;
+        await this.startRole(
+          { ...this.io, stopped: this.ending.signal, waitsForSpace: true },
+          config,
+          carried,
+        );
+      })
+      .catch((error: unknown) => this.startFailed(error));
+    await installed;
+  }
+
+  private startFailed(error: unknown): void {
+    if (error !== this.ending.signal.reason) this.end(errorOf(error));
+  }
+
+  private async stopRole(phase: 'starting' | 'installing-snapshot'): Promise<void> {
+    const { runner, status } = this;
     this.runner = null;
-    this.status.detach();
+    if (status.instance !== null) this.previousTree.note(status.instance.replica.state.tree);
+    status.detach(phase);
     await runner?.abandon();
     // After a failed write, only another process may touch the directory.
     if (runner?.instance?.failure != null) throw runner.instance.failure;
@@ -260,6 +312,8 @@ export class ServerProcess implements RunningServer {
 
   private async shutDown(): Promise<void> {
     try {
+      if ((await inTime(this.io.clock, INSTALL_MS_MAX, this.installing)) === null)
+        return await this.runner?.close();
       // An instance that has just started may start over again.
       for (let awaited: unknown; awaited !== this.starting; await awaited) awaited = this.starting;
       await this.runner?.close();
@@ -270,6 +324,7 @@ export class ServerProcess implements RunningServer {
   }
 
   private async closePorts(): Promise<void> {
+    this.logPin.end();
     this.lineage.setAsideWatch.stop();
     await Promise.all([this.listener.close(), this.io.http?.close()]);
   }

@@ -29,14 +29,14 @@ const CONNECTIONS_STAY = [
     'server/runtime/instance/replica-instance.ts',
     'private async stopForRestart(): Promise<void> {\n    this.clientPort.quiesce();',
     `private async stopForRestart(): Promise<void> {
-    const { role } = this.options;
-    role.kept = [...this.clientPort.context.connections].filter(({ attachment }) => attachment);
-    for (const connection of role.kept) this.clientPort.context.connections.delete(connection);`,
+    const { listener } = this.options;
+    listener.kept = [...this.clientPort.context.connections].filter(({ attachment }) => attachment);
+    for (const connection of listener.kept) this.clientPort.context.connections.delete(connection);`,
   ),
   edit(
     'server/runtime/instance/replica-instance.ts',
     'this.peering?.start(this.replica, config, this.gossip);',
-    `for (const connection of role.kept ?? []) {
+    `for (const connection of listener.kept ?? []) {
       const { attachment } = connection;
       connection.context = this.clientPort.context;
       connection.watched = new connection.watched.constructor();

@@ -17,8 +17,7 @@ const SEED = 7;
 const WRITES = 300;
 const VICTIM = 's3';
 const TAKES_OVER = 'logs info: restarting the replica from the received snapshot';
-const NO_SPACE =
-  'logs error: disk full: cannot restart from the received snapshot; free disk space';
+const NO_SPACE = 'logs error: disk full: waiting to start; free disk space';
 const DOES_NOT_FIT = 'logs warn: disk full: no space for the snapshot from a peer';
 const SILENT_MS = 4_000;
 

@@ -231,7 +231,7 @@ export class IncomingTransfer implements FrameHandler {
     const { io, hello, pin } = this.options;
     io.logger.info({ server: this.peer.serverId, slot }, 'receiving snapshot from peer');
     const { peer: sender, address: pinAddress } = this;
-    if (pinAddress !== undefined) pin?.begin({ slot, sender, pinAddress, hello });
+    if (pinAddress !== undefined) pin?.begin({ io, slot, sender, pinAddress, hello });
   }
 
   private takeChunk(bytes: Uint8Array): void {

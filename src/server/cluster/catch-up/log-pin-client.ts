@@ -14,6 +14,7 @@ const REDIAL_MS = 5_000;
 const LOADING_FACTOR = 5;
 
 export interface IncomingSnapshot {
+  readonly io: PeerIo;
   readonly slot: number;
   readonly sender: PeerAddress;
   /** Where the sender was reached. */
@@ -23,12 +24,12 @@ export interface IncomingSnapshot {
 
 /**
  * Asks the sender of a snapshot to keep the log after it, until this server has received and loaded
- * the snapshot and has caught up. It outlives the replica instance, and must not refer to it.
+ * the snapshot and has caught up. The process owns it, so that the pin lasts while the server
+ * starts over. It must not refer to the replica.
  */
 export class LogPinClient {
   /** Null unless the sender should be asked first for the log. */
   preferredPeer: PeerAddress | null = null;
-  private readonly io: PeerIo;
   private readonly clock: Clock;
   private snapshot: IncomingSnapshot | null = null;
   /** The snapshot's slot, and then that of the last entry fetched. */
@@ -41,8 +42,7 @@ export class LogPinClient {
   private hangUp: (() => void) | null = null;
   private stopRenewing: (() => void) | null = null;
 
-  constructor(io: PeerIo, clock: Clock) {
-    this.io = io;
+  constructor(clock: Clock) {
     this.clock = clock;
   }
 
@@ -61,16 +61,16 @@ export class LogPinClient {
   }
 
   noteLoaded(): void {
-    this.behindAtMs = this.progressAtMs = this.io.nowMs();
+    this.behindAtMs = this.progressAtMs = this.clock.monotonicMs();
   }
 
   noteBehind(): void {
-    if (this.behindAtMs !== null) this.behindAtMs = this.io.nowMs();
+    if (this.behindAtMs !== null) this.behindAtMs = this.clock.monotonicMs();
   }
 
   noteProgress(reachedSlot: number = this.reachedSlot): void {
     this.reachedSlot = reachedSlot;
-    this.progressAtMs = this.io.nowMs();
+    this.progressAtMs = this.clock.monotonicMs();
     this.noteBehind();
   }
 
@@ -88,10 +88,10 @@ export class LogPinClient {
   }
 
   private renew(): void {
-    const { snapshot, behindAtMs, io } = this;
+    const { snapshot, behindAtMs } = this;
     if (snapshot === null) return;
-    const nowMs = io.nowMs();
-    const { fetchIdleMs } = io.timeouts.configured;
+    const nowMs = this.clock.monotonicMs();
+    const { fetchIdleMs } = snapshot.io.timeouts.configured;
     const stuckMs = behindAtMs === null ? LOADING_FACTOR * fetchIdleMs : fetchIdleMs;
     const hasCaughtUp = behindAtMs !== null && nowMs - behindAtMs > CAUGHT_UP_MS;
     if (hasCaughtUp || nowMs - this.progressAtMs > stuckMs) this.end();
@@ -99,8 +99,8 @@ export class LogPinClient {
     else if (nowMs - this.dialledAtMs >= REDIAL_MS) this.connect(snapshot);
   }
 
-  private connect({ sender, pinAddress, hello }: IncomingSnapshot): void {
-    this.dialledAtMs = this.io.nowMs();
+  private connect({ io, sender, pinAddress, hello }: IncomingSnapshot): void {
+    this.dialledAtMs = this.clock.monotonicMs();
     const greeting = { ...hello, purpose: Purpose.logPin, toServerId: sender.serverId };
     const onClose = (): void => this.onClosed();
     const onFrame = (type: number): void => {
@@ -112,7 +112,7 @@ export class LogPinClient {
       this.clock.afterTurn(() => this.ask());
       return { onFrame, onClose };
     };
-    this.hangUp = dial(this.io, this.clock, pinAddress, greeting, open, onClose);
+    this.hangUp = dial(io, this.clock, pinAddress, greeting, open, onClose);
   }
 
   private ask(): void {

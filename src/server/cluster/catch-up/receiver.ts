@@ -5,12 +5,12 @@ import type { Replica } from '../../replica/replica.ts';
 import { GENESIS_HASH } from '../../storage/log/record.ts';
 import type { Storage } from '../../storage/storage.ts';
 import type { PeerNotesStore } from '../admission/peer-notes-store.ts';
+import type { StartOver } from '../start-over.ts';
 import type { FetchTarget, SnapshotSink } from './incoming-transfer.ts';
 
 export interface ReceiverOptions {
   readonly storage: Storage;
-  /** Replaces this replica's data with a peer's snapshot, by `install`. */
-  readonly restartFromSnapshot: (install: () => Promise<unknown>) => Promise<void>;
+  readonly startOver: StartOver;
   readonly mayRestart: () => boolean;
 }
 
@@ -59,7 +59,7 @@ export class CatchUpReceiver implements FetchTarget {
     announced: Parameters<Storage['beginInstall']>[0],
     ballots: readonly BallotRange[],
   ): Promise<SnapshotSink | null> {
-    const { storage, restartFromSnapshot, mayRestart } = this.options;
+    const { storage, startOver, mayRestart } = this.options;
     if (!mayRestart()) return null;
     const { slot, hash } = announced;
     if (slot <= (this.peering.replica?.paxos.status.decidedSlot ?? 0)) return null;
@@ -78,9 +78,11 @@ export class CatchUpReceiver implements FetchTarget {
           // Verify first: a corrupt snapshot must not end this instance, and another peer may have
           // a good one.
           await install.verify();
-          await restartFromSnapshot(async () => {
-            await this.peerNotes?.adoptBallots(ballots, slot);
-            await install.finish();
+          await startOver({
+            install: async () => {
+              await this.peerNotes?.adoptBallots(ballots, slot);
+              await install.finish();
+            },
           });
         } catch (error) {
           // Otherwise no later install could begin.

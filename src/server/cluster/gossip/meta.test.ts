@@ -52,7 +52,9 @@ function located(...lines: string[]) {
   const role =
     ensemble === null
       ? new StandaloneRole(io, null)
-      : new MemberRole(io, ensemble, new Uint8Array(16), config, null, settings);
+      : new MemberRole(io, ensemble, new Uint8Array(16), config, null, settings, {
+          carried: null,
+        } as never);
   return { config, role, gossip: config.gossip as GossipConfig };
 }
 

@@ -91,6 +91,17 @@ export interface LineageSelf {
   readonly obstacle: Condition | null;
 }
 
+/** What lasts through the installation of a snapshot, which ends no hold and voids no order. */
+export interface LineageMemory
+  extends Pick<NeighborPoller, 'callers' | 'sinceMs'>,
+    Pick<LocalHistoryReporter, 'leaderMs'>,
+    Pick<ConflictReporter, 'linesToSet'> {
+  readonly runId: number;
+  readonly startedMs: number;
+  readonly state: LineageState;
+  readonly isLeaving: boolean;
+}
+
 /** Polls other ensembles, gives the facts to `stepLineage`, and performs its actions. */
 export class LineageDriver {
   readonly self: LineageSelf;
@@ -107,13 +118,13 @@ export class LineageDriver {
   /** Its data has been moved aside, by an operator's choice or for a successor. */
   hasLeft = false;
   readonly io: LineageIo;
-  private readonly runId: number;
+  private runId: number;
   private ancestors: readonly Ancestor[] = [];
   private stored = this.ancestors;
   private saving: Promise<unknown> = Promise.resolve();
   /** Null while the server is empty, or has a seed that no ensemble has chosen yet. */
   private clusterId: Uint8Array | null = null;
-  private startedMs = 0;
+  private startedMs: number | null = null;
   private state: LineageState = FIRST_STATE;
   private isComparing = false;
   private isStopped = false;
@@ -142,6 +153,24 @@ export class LineageDriver {
       summaryAgeMs: this.timeouts.summaryAgeMs,
       listed: () => [...inFile, ...(this.localHistory.instance?.peering?.configuredOthers() ?? [])],
     });
+  }
+
+  get memory(): LineageMemory {
+    const { runId, state, departure } = this;
+    const { callers, sinceMs } = this.neighbors;
+    const { leaderMs } = this.localHistory;
+    const { linesToSet } = this.conflictReporter;
+    const own = { runId, state, startedMs: this.startedMs ?? 0, isLeaving: departure !== null };
+    return { ...own, callers, sinceMs, leaderMs, linesToSet };
+  }
+
+  /** Call before `load`. */
+  resume(memory: LineageMemory): void {
+    ({ runId: this.runId, state: this.state, startedMs: this.startedMs } = memory);
+    ({ callers: this.neighbors.callers, sinceMs: this.neighbors.sinceMs } = memory);
+    this.localHistory.leaderMs = memory.leaderMs;
+    this.conflictReporter.linesToSet = memory.linesToSet;
+    if (memory.isLeaving) this.leave();
   }
 
   /** Call before the quorum port opens, so that old members find a successor while it loads. */
@@ -174,7 +203,7 @@ export class LineageDriver {
   start(): void {
     // An empty server has no data that another ensemble could replace.
     const isEmpty = this.clusterId === null && this.ancestors.length === 0;
-    this.startedMs = isEmpty ? Number.NEGATIVE_INFINITY : this.io.clock.monotonicMs();
+    this.startedMs ??= isEmpty ? Number.NEGATIVE_INFINITY : this.io.clock.monotonicMs();
     this.stopRounds = startTask(this.io.clock, 'lineage', () => this.round());
     this.round();
   }
@@ -227,7 +256,7 @@ export class LineageDriver {
   get isLooking(): boolean {
     if (this.state.look !== 'waiting') return false;
     const { ancestorCallMs, startCheckMs, startGraceMs } = this.timeouts;
-    const lookedMs = this.io.clock.monotonicMs() - this.startedMs;
+    const lookedMs = this.io.clock.monotonicMs() - (this.startedMs ?? 0);
     if (lookedMs < (this.ancestors.length > 0 ? ancestorCallMs : startCheckMs)) return true;
     return lookedMs < startGraceMs && awaitedIn(this.listedPolls).length > 0;
   }

@@ -42,7 +42,7 @@ type Description = Pick<LineageSummary, 'hasLeader' | 'isCorrupt' | 'position'> 
   Omit<LineageDetails, 'isAtHome' | 'rank'> &
   Pick<LiveStatus, 'leaderlessMs'>;
 
-/** Describes this server's log and service, across the replica instances of one role. */
+/** Describes this server's log and service, before and while its replica runs. */
 export class LocalHistoryReporter {
   instance: LineageInstance | null = null;
   /** The recovered state, until the first instance runs. */
@@ -50,7 +50,8 @@ export class LocalHistoryReporter {
   memory: Memory = { used: NEVER_USED, openings: [] };
   private readonly clock: Clock;
   private readonly quorumLostMs: number;
-  private leaderMs = Number.NEGATIVE_INFINITY;
+  /** When this server last had a leader. */
+  leaderMs: number = Number.NEGATIVE_INFINITY;
   /** Cached, because a peer's question is answered at once, and reading the log takes time. */
   private position: ReplicaPosition | null = null;
 

@@ -14,7 +14,7 @@ const TELL_EVERY_MS = 100;
 const TELL_MS_MAX = 5_000;
 
 /** A server of another ensemble that has called. It is asked at the address that it announced. */
-interface Caller extends PeerAddress, Pick<Hello, 'clusterId' | 'toServerId'> {
+export interface Caller extends PeerAddress, Pick<Hello, 'clusterId' | 'toServerId'> {
   readonly calledMs: number;
 }
 
@@ -31,9 +31,10 @@ export interface NeighborPollerOptions {
 /** The addresses that lineage polls, and what their answers mean to this server. */
 export class NeighborPoller {
   all: readonly Neighbor[] = [];
-  private readonly callers: Map<string, Caller> = new Map();
+  callers: Map<string, Caller> = new Map();
   private readonly options: NeighborPollerOptions;
-  private sinceMs = new Map<string, number>();
+  /** When each ensemble first answered at each address. */
+  sinceMs: Map<string, number> = new Map();
 
   constructor(options: NeighborPollerOptions) {
     this.options = options;

@@ -33,6 +33,14 @@ const RETRY_MS = 5_000;
 
 type Memory = Pick<PeerNotesStore, 'trustsLog' | 'ownsLoggedLine' | 'ownLoggedLine'>;
 
+/** Where reconfig has put this server. Its configuration, read at the start, does not have that. */
+export interface Placement {
+  readonly bound: NamedServer;
+  readonly servers: readonly NamedServer[];
+  readonly previous: Membership | null;
+  readonly logged: NamedServer | undefined;
+}
+
 /** Keeps a member's listening sockets and configuration file in step with reconfig. */
 export class LocalConfigUpdater {
   /** This server's line, once its quorum addresses are bound. */
@@ -68,6 +76,17 @@ export class LocalConfigUpdater {
     const own = this.ownIn(config.servers);
     if (own === undefined) throw new Error(`no server line names server ${config.serverId}`);
     this.bound = this.configured = own;
+  }
+
+  get placement(): Placement {
+    const { bound, servers, previous, logged } = this;
+    return { bound, servers, previous, logged };
+  }
+
+  /** Listens where the server did before it installed a snapshot. `follow` retries a failure. */
+  async resume(placement: Placement): Promise<void> {
+    Object.assign(this, placement);
+    await this.listenForPeers(this.bound);
   }
 
   /** `onMoved` is called if the peer addresses change. */
@@ -139,7 +158,7 @@ export class LocalConfigUpdater {
     // Stored by 0.2.0: files in which this server's line kept its address after a change to a name.
     const lacksOwnName = this.published.isStoredAlias && this.memory().trustsLog;
     if (!isOutdated && !lacksOwnName) return;
-    const mapped = this.published.line === null ? undefined : own.id;
+    const mapped = this.published.known.line === null ? undefined : own.id;
     const before = (previous ?? membership).members.map((member) =>
       lacksOwnName && member.id === own.id ? (this.ownIn(servers) ?? member) : member,
     );
@@ -151,7 +170,7 @@ export class LocalConfigUpdater {
   private async bindable(logged: NamedServer): Promise<NamedServer | undefined> {
     // A copy on the same host would take the ports of its source.
     if (!this.memory().ownsLoggedLine(this.configured)) return undefined;
-    if (this.published.line !== null && !binds(this.configured, logged)) return undefined;
+    if (this.published.known.line !== null && !binds(this.configured, logged)) return undefined;
     for (const part of ['client', 'secureClient'] as const) {
       const host = logged[part]?.host;
       if (host === undefined || host === this.configured[part]?.host) continue;
@@ -175,15 +194,17 @@ export class LocalConfigUpdater {
     }
   }
 
+  private listenForPeers({ addresses }: NamedServer): Promise<Error[]> {
+    const ports = addresses.map(({ quorumPort }) => quorumPort);
+    const extra = this.logged?.addresses.filter((one) => !ports.includes(one.quorumPort)) ?? [];
+    return this.peers.listenOn(quorumSockets(this.config, [...addresses, ...extra]));
+  }
+
   /** True if every address is bound. */
   private async listen(clients: ClientPorts): Promise<boolean> {
     const { logged, configured } = this;
     const own = this.ownIn(this.servers) ?? configured;
-    const ports = own.addresses.map(({ quorumPort }) => quorumPort);
-    const extra = logged?.addresses.filter(({ quorumPort }) => !ports.includes(quorumPort)) ?? [];
-    const errors = await this.peers.listenOn(
-      quorumSockets(this.config, [...own.addresses, ...extra]),
-    );
+    const errors = await this.listenForPeers(own);
     if (errors.length === 0) this.bound = own;
     // Flags may override the client address of the configured line.
     const [moved = null, additional = null] = [own.client, logged?.client ?? null].map((client) =>

@@ -37,6 +37,16 @@ export interface LoggedChange {
   readonly mayDial: boolean;
 }
 
+/** What is known of the line in the log. */
+export interface Publication {
+  /** The line in the log, if it is a published one. */
+  line: ServerLine | null;
+  /** The text of the last published line. */
+  stored: string;
+  /** The server has just found its ensemble, so the addresses in the log are no other's. */
+  isNew: boolean;
+}
+
 /**
  * Knows whether this server's line in the log is a published one, which leads here through a port
  * mapping or NAT. Such a line is advertised but never bound. The answer is stored: after a restart
@@ -44,15 +54,12 @@ export interface LoggedChange {
  * directory must not dial it to find out.
  */
 export class PublishedAddress {
-  /** The line in the log, if it is a published one. */
-  line: ServerLine | null = null;
+  known: Publication = { line: null, stored: '', isNew: false };
   /** Stored by 0.2.0: a line that is only another name of the bound address. */
   isStoredAlias = false;
   private readonly io: PublishedAddressIo;
   private readonly self: PeerPoller & { readonly peerPoll: PeerPoll };
   private readonly dataDir: string;
-  private stored = '';
-  private isNew = false;
   private isStopped = false;
   private cancelRetry: (() => void) | null = null;
 
@@ -62,26 +69,20 @@ export class PublishedAddress {
     this.dataDir = dataDir;
   }
 
-  /**
-   * `isNew`: the server has just found its ensemble, so the addresses in the log are no other's.
-   */
-  load(stored: string, isNew: boolean): void {
-    this.stored = stored;
-    this.isNew = isNew;
-  }
-
   /** Call for each membership that names this server. `isFirst`: it was in the log at startup. */
   async review(change: LoggedChange, isFirst: boolean): Promise<void> {
     const { own, logged, before } = change;
     const text = addressText(logged);
-    const isKnown = isFirst ? !this.isNew : before !== undefined && addressText(before) === text;
-    const isStored = text === this.stored;
+    const isKnown = isFirst
+      ? !this.known.isNew
+      : before !== undefined && addressText(before) === text;
+    const isStored = text === this.known.stored;
     const mayBePublished = text !== addressText(own) && (isStored || !isKnown);
     const isAlias = mayBePublished && (await this.isAlias(own, logged));
     const isPublished = mayBePublished && !isAlias && (isStored || (await this.test(change)));
     if (this.isStopped) return;
     this.isStoredAlias = isStored && isAlias;
-    this.line = isPublished ? logged : null;
+    this.known.line = isPublished ? logged : null;
     if (isPublished && !isStored) await this.save(text);
   }
 
@@ -93,7 +94,7 @@ export class PublishedAddress {
   private async test({ own, logged, before, moves, mayDial }: LoggedChange): Promise<boolean> {
     if (binds(own, logged)) return !(await this.isLocal(logged));
     // The new mapping need not exist yet.
-    if (this.line !== null && before !== undefined && !binds(own, before)) return true;
+    if (this.known.line !== null && before !== undefined && !binds(own, before)) return true;
     if (mayDial && (await this.leadsHere(logged))) return true;
     // Not every NAT lets a host reach its own published address.
     return !moves && !(await this.isLocal(logged));
@@ -126,7 +127,7 @@ export class PublishedAddress {
 
   private async save(text: string): Promise<void> {
     const { logger } = this.io;
-    this.stored = text;
+    this.known.stored = text;
     logger.info({ published: text }, 'peers reach this server through a port mapping or NAT');
     await this.write().catch((error: unknown) => {
       logger.warn({ error }, 'cannot store the published address');
@@ -138,7 +139,7 @@ export class PublishedAddress {
     const { disk, clock } = this.io;
     this.cancelRetry?.();
     try {
-      await writePublishedLine(disk, this.dataDir, this.stored);
+      await writePublishedLine(disk, this.dataDir, this.known.stored);
     } catch (error) {
       const retry = (): void => void this.write().catch(() => {});
       if (!this.isStopped) this.cancelRetry = clock.after(RETRY_MS, retry);

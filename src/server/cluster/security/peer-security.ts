@@ -62,6 +62,7 @@ export class PeerSecurity implements PeerAuthorizer, QuorumPeers {
   private configured: ConfiguredServers | null = null;
   /** Null until the log has been recovered. */
   private membership: (() => Membership | null) | null = null;
+  private readonly unsubscribe: (() => void) | undefined;
   private exchange: GossipKeyExchange | null = null;
   private check: NewCredentialsCheck | null = null;
 
@@ -72,7 +73,7 @@ export class PeerSecurity implements PeerAuthorizer, QuorumPeers {
     this.ring = new KeyRing(io.clock, io.secrets);
     this.refusalLog = new RefusalLog(io.clock, io.logger);
     io.security.setPeers(this);
-    io.keyFile?.onKeys(() => this.notify());
+    this.unsubscribe = io.keyFile?.onKeys(() => this.notify());
   }
 
   /** Gossip's keys. The first encrypts. Plaintext passes only if every protection allows it. */
@@ -154,6 +155,10 @@ export class PeerSecurity implements PeerAuthorizer, QuorumPeers {
   }
 
   stop(): void {
+    this.unsubscribe?.();
+    // The log pin may still dial through `network`, which must not keep the state in memory.
+    this.configured &&= { servers: this.configured.servers, trustsLog: false };
+    this.membership = null;
     this.exchange?.stop();
     this.exchange = null;
     this.check?.stop();

@@ -174,6 +174,7 @@ export class PeerListener {
   }
 
   async close(): Promise<void> {
+    this.acceptances.clear();
     for (const frames of [...this.unidentified, ...this.known.keys()]) frames.destroy();
     await this.sockets.close();
   }

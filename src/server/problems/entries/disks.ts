@@ -30,7 +30,6 @@ export const DISKS: Entries = {
       'disk full: rejecting writes, still serving reads',
       'disk full: transferring leadership',
       'disk full: no space for the snapshot from a peer',
-      'disk full: cannot restart from the received snapshot',
       'disk full: waiting to start',
     ],
     see: [FULL],

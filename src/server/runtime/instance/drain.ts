@@ -65,10 +65,6 @@ export class ShutdownDrain {
     const { clock } = this.io;
     return isDoneWithin(clock, DRAIN_MS_MAX, (done) => this.replica.whenWritten(done));
   }
-
-  async snapshotInstall(install: Promise<void>): Promise<void> {
-    await inTime(this.io.clock, DRAIN_MS_MAX, install);
-  }
 }
 
 /** False if `task` does not call back in time. */

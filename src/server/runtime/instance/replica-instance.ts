@@ -9,7 +9,7 @@ import type { Archiver } from '../../archive/upload/archiver.ts';
 import { createArchiver } from '../../archive/upload/create-archiver.ts';
 import { GossipAgent } from '../../cluster/gossip/agent.ts';
 import type { DataGuard } from '../../cluster/security/data-guard.ts';
-import type { StartOverRequest } from '../../cluster/start-over.ts';
+import type { SnapshotInstall, StartOverRequest } from '../../cluster/start-over.ts';
 import { ClientPort } from '../../port/client-port.ts';
 import type { ServerContext } from '../../port/context.ts';
 import type { Expiring } from '../../replica/leader-duties.ts';
@@ -45,10 +45,11 @@ export interface ReplicaInstanceOptions extends ReplicaInputs {
   readonly listener: ClientListener;
   readonly hasDiskSpace: () => boolean;
   readonly onFatal: (error: Error) => void;
-  /** The process must start a new instance, from the snapshot of a peer. */
-  readonly onRestart: () => void;
   /** The process must start over once `quiesced` resolves. Settles as the request's change does. */
-  readonly onStartOver: (request: StartOverRequest, quiesced: Promise<void>) => Promise<void>;
+  readonly onStartOver: (
+    request: StartOverRequest | SnapshotInstall,
+    quiesced: Promise<void>,
+  ) => Promise<void>;
 }
 
 /** One replica from recovery to shutdown: the loop, the client port, timers and peering. */
@@ -83,8 +84,7 @@ export class ReplicaInstance {
   private isClosing = false;
   /** The error that stopped the instance. */
   failure: Error | null = null;
-  /** Set when a restart begins; settles when the next instance may open the directory. */
-  private restarting: Promise<void> | null = null;
+  private isRestarting = false;
 
   constructor(options: ReplicaInstanceOptions) {
     this.options = options;
@@ -317,12 +317,8 @@ export class ReplicaInstance {
 
   /** Answers what was accepted, hands leadership over, writes a snapshot if time allows, closes. */
   async close(): Promise<void> {
-    if (this.ended) return;
+    if (this.ended || this.isRestarting) return;
     this.snapshotter.beginShutdown();
-    if (this.restarting !== null) {
-      await this.drain.snapshotInstall(this.restarting);
-      return;
-    }
     this.ended = true;
     this.isClosing = true;
     await this.shutDown();
@@ -341,13 +337,12 @@ export class ReplicaInstance {
   }
 
   /** See `StartOver`. */
-  startOver(request: StartOverRequest): Promise<void> {
+  startOver(request: StartOverRequest | SnapshotInstall): Promise<void> {
     if (!this.mayRestart())
       return Promise.reject(new Error('the server is stopping or restarting'));
-    this.options.status.enter('starting');
-    const quiesced = this.stopForRestart();
-    this.restarting = quiesced.catch(() => {});
-    return this.options.onStartOver(request, quiesced);
+    this.isRestarting = true;
+    this.options.status.enter('install' in request ? 'installing-snapshot' : 'starting');
+    return this.options.onStartOver(request, this.stopForRestart());
   }
 
   /**
@@ -387,8 +382,7 @@ export class ReplicaInstance {
     // The next instance may put a peer's snapshot in the place of a new one.
     this.snapshotter.stop();
     this.stopTimers();
-    // Not `stop`: the snapshot that causes the restart is a transfer in progress.
-    this.peering?.disconnect();
+    this.peering?.stop();
     await this.stopServices();
     await this.settleDisk();
     this.replica.writes.stopwatch.close();
@@ -459,7 +453,6 @@ export class ReplicaInstance {
       guard: this.guard,
       applied: recovered.applied,
       membership: () => recovered.state.membership,
-      restartFromSnapshot: (install) => this.restartFromSnapshot(install),
       startOver: (request) => this.startOver(request),
       onArchived: (name) => this.archiver?.onAnnounced(name),
       mayRestart: () => this.mayRestart(),
@@ -476,32 +469,13 @@ export class ReplicaInstance {
   }
 
   /**
-   * Stops serving, runs `change` on the disk, and asks for a new instance even if that fails.
-   * Excludes other installs and `close`, which would write a snapshot and unlock the directory
-   * while the peer's snapshot replaces the log.
-   */
-  private restartFromSnapshot(change: () => Promise<unknown>): Promise<void> {
-    if (this.ended) return Promise.reject(new Error('the server is shutting down'));
-    if (this.restarting !== null)
-      return Promise.reject(new Error('a snapshot install is already in progress'));
-    this.options.status.enter('installing-snapshot');
-    const done = this.stopForRestart()
-      .then(change)
-      .then(() => {})
-      // This instance has stopped serving, whether or not the change succeeded.
-      .finally(() => this.options.onRestart());
-    this.restarting = done.catch(() => {});
-    return done;
-  }
-
-  /**
    * An instance that needs a snapshot during shutdown can never learn the outcome of its writes in
    * flight, so it stops waiting for them.
    */
   private mayRestart(): boolean {
     if (this.isClosing) this.drain.cancel();
     // The next instance would create the directory again.
-    return !this.ended && this.restarting === null && !this.files.isDetached;
+    return !this.ended && !this.isRestarting && !this.files.isDetached;
   }
 
   private createGossip(): GossipAgent | null {
@@ -559,7 +533,7 @@ export class ReplicaInstance {
     const repair = new CorruptionRepair(this.stored);
     this.stops.push(() => repair.stop());
     storage.scrub((corruption) => {
-      if (this.ended || this.restarting !== null) return;
+      if (this.ended || this.isRestarting) return;
       if (corruption.isMissing !== true) status.corruptFiles.add(corruption.file);
       repair.handle(corruption);
     });

@@ -282,19 +282,15 @@ export class MemberPeering implements Peering {
     this.options.role.listener.reauthorize();
   }
 
-  disconnect(): void {
+  stop(): void {
+    for (const stop of this.stops) stop();
+    this.fetcher.stop();
     this.leadership?.stop();
     this.leadership = null;
     this.reconciler?.stop();
     this.admission.stop();
     this.peers.stop();
     this.observers.stop();
-  }
-
-  stop(): void {
-    for (const stop of this.stops) stop();
-    this.fetcher.stop();
-    this.disconnect();
     this.replica = null;
   }
 

@@ -28,9 +28,14 @@ it('a member that cannot bind its quorum port fails with an error that names its
   if (ensemble === null || ensemble === undefined) throw new Error('no ensemble');
   const directories = { dataDir: '/d', dataLogDir: '/d' };
   const settings = { isStandalone: false, autoReplace: true, appliesLines: true };
-  const failure = await MemberRole.open(io, ensemble, directories, null, settings).catch(
-    (error: unknown) => error,
-  );
+  const failure = await MemberRole.open(
+    io,
+    ensemble,
+    directories,
+    null,
+    settings,
+    { carried: null } as never,
+  ).catch((error: unknown) => error);
   expect(failure).toBeInstanceOf(QuorumPortError);
   expect(String(failure)).toContain('correct the line server.2');
 });

@@ -58,6 +58,7 @@ import type { Io } from '../io.ts';
 import { createHistory } from '../seed/create-history.ts';
 import { isIncomplete } from '../startup/history.ts';
 import type { BootstrapResult } from './bootstrap.ts';
+import type { Carried } from './carried.ts';
 import { convertStandaloneData } from './conversion.ts';
 import { fetchFirstSnapshot } from './first-snapshot.ts';
 import { LoopbackBindDetector } from './loopback-detector.ts';
@@ -65,7 +66,7 @@ import { MemberPeering } from './member-peering.ts';
 import type { Peering, PeeringOptions } from './peering.ts';
 import { openQuorumPort } from './quorum-port.ts';
 import { rejectedCredentials } from './rejected-credentials.ts';
-import { ReplicatedRole } from './replicated.ts';
+import { type Lasting, ReplicatedRole } from './replicated.ts';
 import type { Preparing, ServerRole } from './role.ts';
 
 /**
@@ -97,6 +98,7 @@ export class MemberRole extends ReplicatedRole implements ServerRole {
   private awaitedByConversion: readonly number[] | null = null;
   private stopReporting: (() => void) | null = null;
   private readonly text: string;
+  private readonly carried: Carried['member'];
   private readonly published: PublishedAddress;
   private bootstrapper: EnsembleBootstrap | null = null;
   readonly startState: StartupWatermarks = new StartupWatermarks(() => this.peerNotes);
@@ -111,8 +113,10 @@ export class MemberRole extends ReplicatedRole implements ServerRole {
     place: Directories,
     gate: BootstrapGate | null,
     settings: JoinSettings,
+    lasting: Lasting,
   ) {
-    super(io, config, identity, place.dataDir);
+    super(io, config, identity, place.dataDir, lasting);
+    this.carried = lasting.carried?.member;
     this.gate = gate;
     this.startSecurity(false);
     this.published = new PublishedAddress(io, this, place.dataDir);
@@ -147,7 +151,7 @@ export class MemberRole extends ReplicatedRole implements ServerRole {
 
   /** A copy must not advertise the address of its source. */
   get publishedLine(): ServerLine | null {
-    return this.trustsLog ? this.published.line : null;
+    return this.trustsLog ? this.published.known.line : null;
   }
 
   /** Loads or creates the replica id, and opens the quorum port. */
@@ -157,13 +161,17 @@ export class MemberRole extends ReplicatedRole implements ServerRole {
     place: Directories,
     gate: BootstrapGate | null,
     settings: JoinSettings,
+    lasting: Lasting,
   ): Promise<MemberRole> {
     const { disk, checksums, secrets } = io;
     const fresh = secrets.randomBytes(16);
     const identity = await loadOrCreateIdentity(disk, checksums, place.dataDir, fresh);
-    const role = new MemberRole(io, config, identity, place, gate, settings);
+    const role = new MemberRole(io, config, identity, place, gate, settings, lasting);
+    const { carried } = role;
+    if (carried !== undefined) role.lineage.resume(carried.lineage);
     await role.lineage.load();
-    await openQuorumPort(role.listener, config, io);
+    if (carried === undefined) await openQuorumPort(role.listener, config, io);
+    else await role.local.resume(carried.placement);
     role.lineage.start();
     return role;
   }
@@ -239,7 +247,11 @@ export class MemberRole extends ReplicatedRole implements ServerRole {
       await fetchFirstSnapshot(this, io, storage, result);
     }
     const isNew = this.bootstrapper !== null || result.state.membership === null;
-    this.published.load(found.publishedLine, isNew);
+    this.published.known = this.carried?.publication ?? {
+      line: null,
+      stored: found.publishedLine,
+      isNew,
+    };
     logVoterMismatch(io.logger, config, result);
     return result;
   }
@@ -413,11 +425,21 @@ export class MemberRole extends ReplicatedRole implements ServerRole {
     return new MemberPeering({ ...options, role: this });
   }
 
+  override carry(): Carried {
+    const { lineage, local, published } = this;
+    const member = {
+      lineage: lineage.memory,
+      placement: local.placement,
+      publication: published.known,
+    };
+    return { ...super.carry(), member };
+  }
+
   async close(): Promise<void> {
     this.bootstrapper?.stop();
     this.stopReporting?.();
     this.peerPoll.stop();
-    this.logPin.end();
+    this.forgetInstance();
     this.cancelHandoffTimer?.();
     this.published.stop();
     await this.lineage.stop();

@@ -238,14 +238,10 @@ export class ObserverPeering implements Peering {
     this.options.role.listener.reauthorize();
   }
 
-  disconnect(): void {
-    this.peers.stop();
-  }
-
   stop(): void {
     for (const stop of this.stops) stop();
     this.fetcher.stop();
-    this.disconnect();
+    this.peers.stop();
     this.replica = null;
   }
 

@@ -19,7 +19,7 @@ import { isEmpty } from '../startup/history.ts';
 import type { BootstrapResult } from './bootstrap.ts';
 import { ObserverPeering } from './observer-peering.ts';
 import type { Peering, PeeringOptions } from './peering.ts';
-import { ReplicatedRole } from './replicated.ts';
+import { type Lasting, ReplicatedRole } from './replicated.ts';
 import type { Preparing, ServerRole } from './role.ts';
 
 /**
@@ -44,18 +44,19 @@ export class ObserverRole extends ReplicatedRole implements ServerRole {
     readonly identity: Uint8Array;
     readonly dataDir: string;
     readonly trustsLog: boolean;
+    readonly lasting: Lasting;
   }) {
-    const { io, config, addresses, identity, dataDir } = options;
+    const { io, config, addresses, identity, dataDir, lasting } = options;
     const { addresses: _, ...settings } = config;
     const ensemble = {
       ...settings,
       serverId: originOf(hexOf(identity)),
-      servers: [],
+      servers: lasting.carried?.servers ?? [],
       hierarchical: false,
       electionQuorumSize: 0,
       writeQuorumSize: 0,
     };
-    super(io, ensemble, identity, dataDir);
+    super(io, ensemble, identity, dataDir, lasting);
     this.trustsLog = options.trustsLog;
     this.startSecurity(true);
     this.addresses = addresses;
@@ -67,12 +68,13 @@ export class ObserverRole extends ReplicatedRole implements ServerRole {
     { join: config, dataDir }: ServerConfig,
     addresses: readonly JoinAddress[],
     remembered: readonly string[] | null,
+    lasting: Lasting,
   ): Promise<ObserverRole> {
     const { disk, checksums, secrets } = io;
     const identity = await loadOrCreateIdentity(disk, checksums, dataDir, secrets.randomBytes(16));
     const lines = addresses.map(addressText);
     const trustsLog = lines.join() === remembered?.join();
-    const role = new ObserverRole({ io, config, addresses, identity, dataDir, trustsLog });
+    const role = new ObserverRole({ io, config, addresses, identity, dataDir, trustsLog, lasting });
     const marked = [...lines, UNCONFIRMED];
     // Written only on a change, so that the server also starts on a full disk.
     if (!role.trustsLog && marked.join() !== remembered?.join())
@@ -166,7 +168,7 @@ export class ObserverRole extends ReplicatedRole implements ServerRole {
 
   async close(): Promise<void> {
     this.peerPoll.stop();
-    this.logPin.end();
+    this.forgetInstance();
     await this.listener.close();
     await this.saving;
   }

@@ -21,11 +21,6 @@ export interface PeeringOptions {
   readonly guard: DataGuard;
   /** What has been applied at the start. */
   readonly applied: Anchor;
-  /**
-   * Replaces this replica's data with a peer's snapshot, by `install`. Clients are no longer served
-   * from the old state, and the next instance starts from disk.
-   */
-  readonly restartFromSnapshot: (install: () => Promise<unknown>) => Promise<void>;
   readonly startOver: StartOver;
   /** A peer has added this object to its archive. */
   readonly onArchived: (name: string) => void;
@@ -70,8 +65,6 @@ export interface Peering {
   readonly voterDisks: VoterDisks | null;
   /** `gossip` carries the log to dynamic observers. It is null if this server does not gossip. */
   start(replica: Replica, config: ServerConfig, gossip: GossipAgent | null): void;
-  /** Closes the peer connections, except for a transfer in progress. */
-  disconnect(): void;
   /** Closes the connections of callers that would now be refused. */
   reauthorize(): void;
   stop(): void;

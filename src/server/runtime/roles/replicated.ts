@@ -1,11 +1,10 @@
 import { assert } from '../../../common/base/assert.ts';
 import { unlessAborted } from '../../../common/io/abort.ts';
 import type { Configuration } from '../../../core/paxos/configuration.ts';
-import { LogPinClient } from '../../cluster/catch-up/log-pin-client.ts';
+import type { LogPinClient } from '../../cluster/catch-up/log-pin-client.ts';
 import type { LineageDriver } from '../../cluster/lineage/driver.ts';
 import { PeerPoll } from '../../cluster/peer-poll.ts';
 import { StartWait } from '../../cluster/start-wait.ts';
-import { Purpose } from '../../cluster/transport/hello.ts';
 import { type PeerIo, PeerListener } from '../../cluster/transport/listener.ts';
 import { configurationOf } from '../../cluster/voters.ts';
 import type { EnsembleConfig } from '../../config/server-config.ts';
@@ -15,9 +14,15 @@ import type { Storage } from '../../storage/storage.ts';
 import type { Io } from '../io.ts';
 import { type Availability, EnsembleAvailability } from './availability.ts';
 import { type BootstrapResult, persistBootstrap } from './bootstrap.ts';
+import type { Carried } from './carried.ts';
 import { notingNameFailures } from './name-failures.ts';
 import { createPeerIo } from './peer-io.ts';
 import type { InstanceParts } from './role.ts';
+
+export interface Lasting {
+  readonly logPin: LogPinClient;
+  readonly carried: Carried | null;
+}
 
 /** What configured members and dynamic observers have in common. */
 export abstract class ReplicatedRole {
@@ -40,18 +45,28 @@ export abstract class ReplicatedRole {
   readonly unresolvedHosts: Set<string> = new Set();
   private discovery: Promise<BootstrapResult> | null = null;
 
-  constructor(io: Io, config: EnsembleConfig, identity: Uint8Array, dataDir: string) {
+  constructor(
+    io: Io,
+    config: EnsembleConfig,
+    identity: Uint8Array,
+    dataDir: string,
+    { logPin, carried }: Lasting,
+  ) {
     this.io = io;
     this.config = config;
     this.identity = identity;
-    this.process = io.secrets.randomBytes(16);
+    this.process = carried?.process ?? io.secrets.randomBytes(16);
     this.dataDir = dataDir;
     const peerIo = createPeerIo(io, config.timeouts);
     this.peerIo = { ...peerIo, network: notingNameFailures(peerIo.network, this.unresolvedHosts) };
     this.listener = new PeerListener(this.peerIo, config.serverId, io.peerSecurity ?? null);
-    this.startWait = new StartWait(this.peerIo.timeouts.configured, this.peerIo.nowMs);
-    this.peerPoll = new PeerPoll(this, io.clock);
-    this.logPin = new LogPinClient(this.peerIo, io.clock);
+    this.startWait = new StartWait(
+      this.peerIo.timeouts.configured,
+      this.peerIo.nowMs,
+      carried?.waitedMs,
+    );
+    this.peerPoll = new PeerPoll(this, io.clock, carried?.polls);
+    this.logPin = logPin;
   }
 
   get serverId(): number {
@@ -74,9 +89,14 @@ export abstract class ReplicatedRole {
     return this.peerIo.turn;
   }
 
-  forgetInstance(): void {
+  carry(): Carried {
+    const { process, servers, startWait, peerPoll } = this;
+    return { process, servers, waitedMs: startWait.spentMs, polls: peerPoll.memory };
+  }
+
+  /** The log pin still uses `peerIo`, which must not keep the state in memory. */
+  protected forgetInstance(): void {
     this.peerIo.turn.before(() => {});
-    this.listener.serve(Purpose.fetch, null);
     this.listener.callerChecks = null;
   }
 

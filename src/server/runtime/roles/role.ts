@@ -13,6 +13,7 @@ import type { DiskFaultPolicy } from '../disk/policy.ts';
 import type { DirectoryContents } from '../startup/inspect.ts';
 import type { Preparation } from '../startup/plan-history.ts';
 import type { Availability } from './availability.ts';
+import type { Carried } from './carried.ts';
 import type { Peering, PeeringOptions } from './peering.ts';
 
 export interface Preparing {
@@ -70,7 +71,6 @@ export interface ServerRole extends GossipRole {
   /** Null for a standalone server. */
   createPeering(options: PeeringOptions): Peering | null;
   createAvailability(parts: InstanceParts): Availability;
-  /** Drops what refers to a replica instance that has ended, so that its state can be freed. */
-  forgetInstance(): void;
+  carry(): Carried | null;
   close(): Promise<void>;
 }

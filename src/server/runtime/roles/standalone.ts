@@ -71,7 +71,9 @@ export class StandaloneRole implements ServerRole {
 
   serveBootstrap(): void {}
 
-  forgetInstance(): void {}
+  carry(): null {
+    return null;
+  }
 
   /** No server line gives it an address, so gossip needs an explicit one. */
   canGossip({ port, address }: GossipConfig): boolean {

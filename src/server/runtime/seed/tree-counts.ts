@@ -1,7 +1,7 @@
 import type { TreeCounts } from '../../cluster/bootstrap/seeds.ts';
 import { type Directories, type OfflineIo, replayAll, withStorage } from '../../datadir/offline.ts';
 import { countTree } from '../../datadir/zookeeper/count-trail.ts';
-import { CurrentStateHolder } from '../instance/current-state-holder.ts';
+import { PreviousTree } from '../instance/previous-tree.ts';
 import type { Platform } from '../io.ts';
 
 /** Loads an import to count it, and frees its memory for the tree that the server will serve. */
@@ -9,12 +9,12 @@ export async function countStoredTree(
   io: OfflineIo & Pick<Platform, 'logger' | 'releaseMemory'>,
   directories: Directories,
 ): Promise<TreeCounts> {
-  const holder = new CurrentStateHolder();
+  const loaded = new PreviousTree();
   const counts = await withStorage(io, directories, null, async (storage) => {
     const { state } = await replayAll(storage, io);
-    holder.set(state);
+    loaded.note(state.tree);
     return countTree(state.tree);
   });
-  await holder.release(io);
+  await loaded.release(io);
   return counts;
 }

@@ -14,6 +14,7 @@ import type { Io, RoleIo } from '../io.ts';
 import { loopbackOnly } from '../loopback-guard.ts';
 import type { LineageCommands } from '../operator/lineage-commands.ts';
 import { type RoleHost, RoleRunner } from '../role-runner.ts';
+import type { Carried } from '../roles/carried.ts';
 import { MemberRole } from '../roles/member.ts';
 import { ObserverRole } from '../roles/observer.ts';
 import { isOnLoopback } from '../roles/quorum-port.ts';
@@ -58,6 +59,7 @@ export async function startRole(
   config: ServerConfig,
   io: Io,
   process: ProcessParts,
+  carried: Carried | null = null,
 ): Promise<RoleRunner> {
   const found = await inspectDirectory(io, config);
   const plan = planStart(config, found);
@@ -78,7 +80,7 @@ export async function startRole(
       return startRole(config, io, process);
     case 'start': {
       void process.lineage.setAsideWatch.refresh();
-      const start = new RoleStart(config, io, process, found);
+      const start = new RoleStart(config, io, process, found, carried);
       const result = await start.run(plan.role, plan.source);
       if ('runner' in result) return result.runner;
       await result.change?.();
@@ -99,12 +101,20 @@ export class RoleStart {
   private readonly process: ProcessParts;
   private readonly window: TakeOverCancelWindow;
   private readonly gate: BootstrapGate | null;
+  private readonly carried: Carried | null;
   private found: DirectoryContents;
   private offer: Offer | null = null;
   private role: ServerRole | null = null;
   private runner: RoleRunner | null = null;
 
-  constructor(config: ServerConfig, io: Io, process: ProcessParts, found: DirectoryContents) {
+  constructor(
+    config: ServerConfig,
+    io: Io,
+    process: ProcessParts,
+    found: DirectoryContents,
+    carried: Carried | null,
+  ) {
+    this.carried = carried;
     this.config = config;
     const disk = new DataDirGuardedDisk(io.disk, config.dataDir);
     const peerIo = withPeerSecurity(config, config.peersOnLoopback ? loopbackOnly(io) : io);
@@ -188,6 +198,7 @@ export class RoleStart {
   private async openRole(plan: RolePlan): Promise<ServerRole> {
     const { config, io, offer } = this;
     const { joinSettings } = this.process.lineage;
+    const lasting = { logPin: this.process.logPin, carried: this.carried };
     switch (plan.kind) {
       case 'standalone': {
         // Like a member, it listens wherever its server line says.
@@ -202,10 +213,17 @@ export class RoleStart {
         return this.role;
       }
       case 'observer':
-        this.role = await ObserverRole.open(io, config, plan.addresses, this.found.joined);
+        this.role = await ObserverRole.open(io, config, plan.addresses, this.found.joined, lasting);
         return this.role;
       case 'member': {
-        const member = await MemberRole.open(io, plan.ensemble, config, this.gate, joinSettings);
+        const member = await MemberRole.open(
+          io,
+          plan.ensemble,
+          config,
+          this.gate,
+          joinSettings,
+          lasting,
+        );
         this.role = member;
         member.reportTo(this.process.status);
         this.process.lineage.attach(member.lineage, io);
@@ -255,7 +273,8 @@ export class RoleStart {
     if (!found.isFormatted) status.enter('bootstrapping');
     const clusterId = found.isFormatted ? null : await role.discoverClusterId();
     await this.window.close();
-    status.enter('recovering');
+    if (this.carried === null) status.enter('recovering');
+    await process.previousTree.release(io);
     const written = this.offer?.state ?? undefined;
     const { storage, recovered } = found.isFormatted
       ? await runner.recoverWhenSpace(written)
@@ -274,7 +293,7 @@ export class RoleStart {
       io.logger.warn({ server: plan.ensemble.serverId }, SHRINKING);
       return { next: { ...config, ensemble: plan.ensemble, peersOnLoopback: false } };
     }
-    status.enter('bootstrapping');
+    if (this.carried === null) status.enter('bootstrapping');
     // The wait for peers may last until `quoll resolve`, which needs the token.
     if (plan.kind === 'convert') {
       await process.listener.writeLocalAccess();
