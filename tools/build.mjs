@@ -38,6 +38,7 @@ const subsets = { '@aws-sdk/client-s3': 'tools/s3-entry.mjs', yaml: 'tools/yaml-
 const included = {
   '@aws-sdk/credential-provider-http': 'lib/s3',
   '@aws-sdk/credential-provider-ini': 'lib/s3',
+  '@smithy/core/config': 'lib/s3',
   '@smithy/credential-provider-imds': 'lib/s3',
   'agent-base': 'lib/s3',
   'https-proxy-agent': 'lib/s3',

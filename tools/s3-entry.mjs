@@ -9,6 +9,7 @@ export {
 } from '@aws-sdk/client-s3';
 export { fromHttp } from '@aws-sdk/credential-provider-http';
 export { fromIni } from '@aws-sdk/credential-provider-ini';
+export { loadConfig } from '@smithy/core/config';
 export { fromInstanceMetadata } from '@smithy/credential-provider-imds';
 export { Agent } from 'agent-base';
 export { HttpsProxyAgent } from 'https-proxy-agent';

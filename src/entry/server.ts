@@ -119,6 +119,7 @@ async function startWith(
   });
   const dnsCache = new DnsCacheFile(`${config.dataDir}/quoll/addresses`, resolver, logger);
   await dnsCache.load();
+  const bucketRegions = new Map<string, string>();
   const starting = startReplica(config, {
     logger,
     releaseMemory,
@@ -138,10 +139,17 @@ async function startWith(
     hostName: hostName(),
     userId: process.geteuid?.(),
     absolutePath,
-    openS3: (location) =>
-      new S3Store(location, (reason) =>
-        logger.warn({ reason }, 'cannot renew the AWS credentials'),
-      ),
+    openS3: (location, pageNames) =>
+      new S3Store(location, {
+        pageNames,
+        bucketRegions,
+        onRedirect: (region) =>
+          logger.info(
+            { region },
+            'the bucket is in another region; set quoll.archive.region to it',
+          ),
+        onRenewalFailure: (reason) => logger.warn({ reason }, 'cannot renew the AWS credentials'),
+      }),
     probeWriters,
     mounts: containerMounts(),
     rewriteFile,

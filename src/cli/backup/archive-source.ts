@@ -103,9 +103,11 @@ export async function withArchive<T>(
     onProgress({ step: '', done: 0, total: 0 });
     printWarning(terminal, printable(text));
   };
+  const onRenewalFailure = (reason: string): void =>
+    warn(`cannot renew the AWS credentials: ${reason}`);
   const direct =
     location.kind === 's3'
-      ? new S3Store(location, (reason) => warn(`cannot renew the AWS credentials: ${reason}`))
+      ? new S3Store(location, { onRenewalFailure })
       : new DirectoryStore(io.disk, location.path);
   const store = new RetryingStore(direct, io.clock, ({ message }) =>
     warn(`${message}; trying again`),

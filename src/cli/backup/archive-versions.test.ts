@@ -57,7 +57,7 @@ const bucket = createServer(async (request, response) => {
   const key = decodeURIComponent(pathname).slice('/bucket/'.length);
   const body = await buffer(request);
   const send = ([status, text]: Reply) => response.writeHead(status).end(text);
-  if (query.has('versions')) return send(versionsReply ?? listVersions());
+  if (query.has('versions')) return send(versionsReply ?? listVersions(query));
   if (query.has('list-type'))
     return send(listObjects(query.get('prefix') ?? '', query.get('start-after') ?? ''));
   if (request.method === 'PUT') current.set(key, body);
@@ -78,9 +78,15 @@ function listObjects(prefix: string, after: string): Reply {
   return listing('ListBucketResult', entries.join(''));
 }
 
-function listVersions(): Reply {
-  const entry = (key: string) => `<Version><Key>${key}</Key><VersionId>1</VersionId></Version>`;
-  return listing('ListVersionsResult', [...first.keys()].sort().map(entry).join(''));
+function listVersions(query: URLSearchParams): Reply {
+  const [prefix, after] = [query.get('prefix') ?? '', query.get('key-marker') ?? ''];
+  const keys = [...first.keys()].filter((key) => key.startsWith(prefix) && key > after).sort();
+  const row = (tag: string, key: string, id: number) =>
+    `<${tag}><Key>${key}</Key><VersionId>${id}</VersionId></${tag}>`;
+  const rows = keys.map(
+    (key) => (current.has(key) ? '' : row('DeleteMarker', key, 2)) + row('Version', key, 1),
+  );
+  return listing('ListVersionsResult', rows.join(''));
 }
 
 const quoll = (...args: string[]) => runWithStdio([...args, 's3://bucket', '--endpoint', endpoint]);
@@ -153,7 +159,7 @@ describe('a listing of versions that is answered with', () => {
       expect([code, err]).toEqual([0, expect.stringContaining('cannot check whether')]);
       expect(err).not.toContain('trying again');
       // These are retried for two minutes.
-      if (/Internal|Throttl/.test(name)) return;
+      if (/Internal|Throttl|Expired/.test(name)) return;
       expect((await quoll('restore', '--dry-run', '--hidden')).code).not.toBe(0);
     },
   );

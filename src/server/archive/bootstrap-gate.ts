@@ -233,7 +233,7 @@ export class BootstrapGate implements CreationGate {
     let isLong = false;
     this.listings++;
     try {
-      this.objects ??= openArchive(config.archive, config, io);
+      this.objects ??= openArchive(config.archive, config, io, FULL_PAGE_NAMES);
       const archive = await Archive.read(this.objects, io.clock.wallMs());
       view = archive.candidates.map(({ cluster, head }) => ({ cluster, slot: head.slot }));
       isLong = restAfterListingMs(archive.objectCount, io.archiveTuning ?? ARCHIVE_TUNING) > 0;

@@ -16,7 +16,7 @@ import type { IndexEntry } from './span.ts';
 import { ARCHIVE_TUNING } from './tuning.ts';
 
 const TEMPORARY = '.tmp';
-/** A whole page of 1,000 names would block a server's clients for tens of milliseconds. */
+/** A whole page at once would block a server's clients for too long. */
 const SLICE_NAMES = 100;
 
 export interface ArchiveListingOptions {

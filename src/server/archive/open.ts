@@ -20,6 +20,10 @@ export interface OpenArchiveIo extends ArchiveIo {
   readonly archiveKeys?: KeyFile;
 }
 
+/** The AWS SDK blocks the event loop while it decodes a page, for about 10 ms at this size. */
+const SHORT_PAGE_NAMES = 250;
+/** The most that Amazon S3 returns. A server without clients needs fewer requests with it. */
+export const FULL_PAGE_NAMES = 1_000;
 const LONG_LISTING_NAMES = 100_000;
 const PROGRESS_EVERY_MS = 30_000;
 
@@ -45,10 +49,11 @@ export function openArchive(
   { location }: ArchiveConfig,
   { dataDir, dataLogDir }: ServerConfig,
   io: OpenArchiveIo,
+  pageNames: number = SHORT_PAGE_NAMES,
 ): ArchiveObjects {
   const store =
     location.kind === 's3'
-      ? io.openS3?.(location)
+      ? io.openS3?.(location, pageNames)
       : new DirectoryStore(io.disk, location.path, [dataDir, dataLogDir]);
   if (store === undefined) throw new Error('quoll.archive.url: S3 is not available in this server');
   const progress = new LogRateLimiter(io.clock, PROGRESS_EVERY_MS);

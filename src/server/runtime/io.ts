@@ -42,7 +42,7 @@ export interface Platform {
   readonly ciphers?: Ciphers;
   readonly secrets: Secrets;
   /** Absent: the archive can only be a directory. */
-  readonly openS3?: (location: S3Location) => ObjectStore;
+  readonly openS3?: (location: S3Location, pageNames: number) => ObjectStore;
   /** Absent: the archive does not record this machine. */
   readonly hostName?: string;
   /** For commands in advice. Absent: the platform has no numeric user ids. */

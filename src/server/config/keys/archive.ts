@@ -20,7 +20,7 @@ export const archive: KeySection = {
       },
     ),
     honoured('quoll.archive.region', text, null, "The bucket's region.", {
-      defaultNote: 'AWS_REGION, or us-east-1',
+      defaultNote: "AWS_REGION; without an endpoint, the AWS profile's region; otherwise us-east-1",
     }),
     honoured(
       'quoll.archive.pathStyle',

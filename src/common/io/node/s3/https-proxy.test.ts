@@ -3,7 +3,7 @@ import { get } from 'node:https';
 import { type AddressInfo, createServer } from 'node:net';
 import { expect, it, onTestFinished } from 'vitest';
 import { isExempt, proxyAgent } from './https-proxy.ts';
-import { isTransient } from './s3-errors.ts';
+import { classOf } from './s3-errors.ts';
 
 it.each([
   ['', 's3.example.com', false],
@@ -78,7 +78,7 @@ it.each([
   expect(received).toContain(`Basic ${btoa('me:5%p@')}`);
   expect(error.message).toContain(`proxy 127.0.0.1:${port}: `);
   expect(error.message).toContain(text);
-  expect(isTransient(error)).toBe(mayPass);
+  expect(classOf(error).isTransient).toBe(mayPass);
 });
 
 it('ends a tunnel that is still opening when the agent is destroyed', async () => {

@@ -72,7 +72,7 @@ async function start() {
   write('AWS_CONFIG_FILE', '');
   const store = new S3Store(
     { bucket: 'b', prefix: '', endpoint, region: 'r', pathStyle: true },
-    (reason) => site.failures.push(reason),
+    { onRenewalFailure: (reason) => site.failures.push(reason) },
   );
   onTestFinished(() => {
     store.close();

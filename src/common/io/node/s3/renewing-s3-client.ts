@@ -2,22 +2,11 @@ import { stat } from 'node:fs/promises';
 import { homedir } from 'node:os';
 import { join } from 'node:path';
 import type { S3Client } from '@aws-sdk/client-s3';
-import { errorOf } from '../../../base/error-of.ts';
 import { credentialsOf } from './credentials.ts';
 import { describeS3Error } from './s3-errors.ts';
 
 /** A failed lookup can take seconds, for which requests wait. */
 const RETRY_MS = 30_000;
-/** What stores answer to a key or token that has ended, as opposed to a missing permission. */
-const ENDED_CREDENTIALS = [
-  'ExpiredToken',
-  'InvalidAccessKeyId',
-  'InvalidToken',
-  'InvalidTokenId',
-  'SignatureDoesNotMatch',
-  'TokenRefreshRequired',
-  'Unauthorized',
-];
 
 interface CredentialSource {
   readonly isProfile: boolean;
@@ -62,8 +51,9 @@ export class RenewingS3Client {
     return this.renewing;
   }
 
-  noteFailure(error: unknown): void {
-    if (ENDED_CREDENTIALS.includes(errorOf(error).name)) this.fileVersions = null;
+  /** The store has rejected the key or token, so the next request looks them up again. */
+  noteRejection(): void {
+    this.fileVersions = null;
   }
 
   destroy(): void {

@@ -11,28 +11,77 @@ const WEB_TOKEN = /eyJ[\w-]{8,}\.[\w.-]+/g;
 const NETWORK_CODES =
   /^E(CONN(RESET|REFUSED|ABORTED)|PIPE|TIMEDOUT|(HOST|NET)(UNREACH|DOWN)|AI_AGAIN|NOTFOUND)$/;
 export const BUSY_STATUSES: readonly number[] = [408, 429, 500, 502, 503, 504];
-/** The codes of throttling and timeouts that the AWS SDK retries. Many come with status 400. */
-const BUSY_CODES: readonly string[] = [
-  'BandwidthLimitExceeded',
-  'EC2ThrottledException',
-  'LimitExceededException',
-  'PriorRequestNotComplete',
-  'ProvisionedThroughputExceededException',
-  'RequestLimitExceeded',
-  'RequestThrottled',
-  'RequestThrottledException',
-  'RequestTimeout',
-  'RequestTimeoutException',
-  'SlowDown',
-  'ThrottledException',
-  'Throttling',
-  'ThrottlingException',
-  'TimeoutError',
-  'TooManyRequestsException',
-  'TransactionInProgressException',
-];
+/** Forbidden, and what stores answer for an object that is locked. */
+const FORBIDDEN_STATUSES = [403, 405, 409];
+/** Amazon S3 answers with 400 for a region that an account must enable. */
+const REDIRECT_STATUSES = [301, 307, 400];
 
-type SdkError = Error & { code?: string; $metadata?: { httpStatusCode?: number } };
+/** What a failed request means for the next one. */
+export interface FailureClass {
+  /** The same request may succeed later. Otherwise the failure is final. */
+  readonly isTransient: boolean;
+  /** A permission or a lock forbids this request, and others may succeed. */
+  readonly isForbidden: boolean;
+  /** The key or token has ended, so the credentials must be looked up again. */
+  readonly endsCredentials: boolean;
+}
+
+const FINAL = { isTransient: false, isForbidden: false, endsCredentials: false };
+const PASSING = { ...FINAL, isTransient: true };
+const FORBIDDEN = { ...FINAL, isForbidden: true };
+const WRONG_KEY = { ...FINAL, endsCredentials: true };
+const EXPIRED_TOKEN = { ...PASSING, endsCredentials: true };
+
+/** The error codes whose HTTP status does not give their class. */
+const CLASS_OF_CODE: ReadonlyMap<string, FailureClass> = new Map([
+  // The request was damaged or delayed on its way.
+  ['BadDigest', PASSING],
+  ['IncompleteBody', PASSING],
+  ['RequestTimeout', PASSING],
+  // The SDK signs the next request with the store's time.
+  ['RequestTimeTooSkewed', PASSING],
+  // Another request for the same object is running. Status 409 would suggest a lock.
+  ['ConditionalRequestConflict', PASSING],
+  ['OperationAborted', PASSING],
+  // The DNS entry of a new bucket is not yet known everywhere.
+  ['Redirect', PASSING],
+  ['TemporaryRedirect', PASSING],
+  // The role's next token will work.
+  ['ExpiredToken', EXPIRED_TOKEN],
+  ['TokenRefreshRequired', EXPIRED_TOKEN],
+  // Status 403 would suggest a missing permission. Only other stores send the last two.
+  ['InvalidAccessKeyId', WRONG_KEY],
+  ['InvalidSecurity', WRONG_KEY],
+  ['InvalidSignature', WRONG_KEY],
+  ['InvalidToken', WRONG_KEY],
+  ['SignatureDoesNotMatch', WRONG_KEY],
+  ['InvalidTokenId', WRONG_KEY],
+  ['Unauthorized', WRONG_KEY],
+  // The throttling and timeouts that the SDK retries for any service, such as KMS and STS.
+  ['BandwidthLimitExceeded', PASSING],
+  ['EC2ThrottledException', PASSING],
+  ['LimitExceededException', PASSING],
+  ['PriorRequestNotComplete', PASSING],
+  ['ProvisionedThroughputExceededException', PASSING],
+  ['RequestLimitExceeded', PASSING],
+  ['RequestThrottled', PASSING],
+  ['RequestThrottledException', PASSING],
+  ['RequestTimeoutException', PASSING],
+  ['SlowDown', PASSING],
+  ['ThrottledException', PASSING],
+  ['Throttling', PASSING],
+  ['ThrottlingException', PASSING],
+  ['TimeoutError', PASSING],
+  ['TooManyRequestsException', PASSING],
+  ['TransactionInProgressException', PASSING],
+]);
+
+type SdkError = Error & {
+  code?: string;
+  Region?: string;
+  $metadata?: { httpStatusCode?: number };
+  $response?: { headers?: Record<string, string | undefined> };
+};
 
 /** A failed lookup of the credentials, explained for the user. `cause` is the SDK's error. */
 export class CredentialsError extends Error {
@@ -50,13 +99,22 @@ export function statusOf(thrown: unknown): number | undefined {
   return sdkErrorOf(thrown).$metadata?.httpStatusCode;
 }
 
-/** Whether a connection has failed, or the store or its proxy has asked for a later attempt. */
-export function isTransient(thrown: unknown): boolean {
-  const { name, code } = sdkErrorOf(thrown);
+export function classOf(thrown: unknown): FailureClass {
+  const { name, code = '' } = sdkErrorOf(thrown);
   const status = statusOf(thrown) ?? 0;
-  return (
-    BUSY_CODES.includes(name) || NETWORK_CODES.test(code ?? '') || BUSY_STATUSES.includes(status)
-  );
+  // Amazon S3 passes on the errors of its key service with this prefix.
+  const listed = CLASS_OF_CODE.get(name.replace(/^KMS\./, ''));
+  if (listed !== undefined) return listed;
+  if (NETWORK_CODES.test(code) || BUSY_STATUSES.includes(status)) return PASSING;
+  return FORBIDDEN_STATUSES.includes(status) ? FORBIDDEN : FINAL;
+}
+
+/** The bucket's region, if the error may be due to a request that went to another one. */
+export function bucketRegionIn(thrown: unknown): string | undefined {
+  if (!REDIRECT_STATUSES.includes(statusOf(thrown) ?? 0)) return undefined;
+  const { $response, Region } = sdkErrorOf(thrown);
+  // `AuthorizationHeaderMalformed` names the region in its body.
+  return $response?.headers?.['x-amz-bucket-region'] ?? Region;
 }
 
 /** The error's code and the store's explanation, which may quote the request with its secrets. */

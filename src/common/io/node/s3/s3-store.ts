@@ -15,9 +15,8 @@ import { credentialsOf } from './credentials.ts';
 import { proxyAgent } from './https-proxy.ts';
 import { RenewingS3Client } from './renewing-s3-client.ts';
 import { S3Download } from './s3-download.ts';
-import { describeS3Error, isTransient, statusOf } from './s3-errors.ts';
-import { readNamePage } from './s3-listing.ts';
-import { readVersionPage } from './s3-versions.ts';
+import { bucketRegionIn, classOf, describeS3Error, statusOf } from './s3-errors.ts';
+import { readNamePage, readVersionPage } from './s3-listing.ts';
 
 type Sdk = typeof import('@aws-sdk/client-s3');
 interface Request {
@@ -25,13 +24,21 @@ interface Request {
 }
 type Call<T> = (sdk: Sdk, client: S3Client, request: Request) => Promise<T>;
 
+export interface S3StoreOptions {
+  /** The most names in one page of a listing. Absent: the store's limit, which is 1,000 on S3. */
+  readonly pageNames?: number | undefined;
+  /** The regions to which buckets have redirected. Stores that share it are redirected only once. */
+  readonly bucketRegions?: Map<string, string>;
+  readonly onRedirect?: (region: string) => void;
+  /** Learns why the previous credentials stay in use. */
+  readonly onRenewalFailure?: (reason: string) => void;
+}
+
 const DEFAULT_REGION = 'us-east-1';
 const CONNECT_TIMEOUT_MS = 5_000;
 const SILENCE_TIMEOUT_MS = 15_000;
 /** For one call with its retries. An upload of 4 MiB needs 35 KiB/s; a download resumes. */
 const CALL_TIMEOUT_MS = 120_000;
-/** Forbidden, and what stores answer for an object that is locked. */
-const REFUSALS = [403, 405, 409];
 const RANGE_NOT_SATISFIABLE = 416;
 /** A store that sends the same start again and again makes no progress. */
 const RESTARTS_MAX = 3;
@@ -44,13 +51,15 @@ export class S3Store implements ObjectStore {
     get: (key, id) => this.download(key, id),
   };
   private readonly location: S3Location;
-  private readonly onRenewalFailure: (reason: string) => void;
+  private readonly options: S3StoreOptions;
+  private readonly bucketRegions: Map<string, string>;
   private readonly inFlight = new Set<AbortController>();
   private opened: Promise<{ sdk: Sdk; clients: RenewingS3Client }> | null = null;
   private isClosed = false;
 
-  constructor(location: S3Location, onRenewalFailure: (reason: string) => void = () => {}) {
-    this.onRenewalFailure = onRenewalFailure;
+  constructor(location: S3Location, options: S3StoreOptions = {}) {
+    this.options = options;
+    this.bucketRegions = options.bucketRegions ?? new Map();
     this.location = location;
     this.name = `s3://${location.bucket}/${location.prefix}`.replace(/\/$/, '');
   }
@@ -87,9 +96,10 @@ export class S3Store implements ObjectStore {
   async *list(directory: string, after = ''): AsyncGenerator<NamePage> {
     const { Bucket, Key: Prefix } = this.address(`${directory}/`);
     const StartAfter = after === '' ? undefined : Prefix + after;
+    const MaxKeys = this.options.pageNames;
     let ContinuationToken: string | undefined;
     do {
-      const input = { Bucket, Prefix, Delimiter: '/', StartAfter, ContinuationToken };
+      const input = { Bucket, Prefix, Delimiter: '/', StartAfter, MaxKeys, ContinuationToken };
       const page = await this.call('list', directory, (sdk, client, request) =>
         readNamePage(client, new sdk.ListObjectsV2Command(input), request),
       );
@@ -160,50 +170,63 @@ export class S3Store implements ObjectStore {
     const timer = setTimeout(onTimeout, CALL_TIMEOUT_MS);
     this.inFlight.add(controller);
     const secrets = [process.env.AWS_SECRET_ACCESS_KEY, process.env.AWS_SESSION_TOKEN];
+    let renewing: RenewingS3Client | undefined;
     try {
       if (this.isClosed) throw new Error('the store is closed');
-      this.opened ??= openClient(this.location, this.onRenewalFailure);
+      this.opened ??= openClient(this.location, this.bucketRegions, this.options.onRenewalFailure);
       const done = this.opened.then(async ({ sdk, clients }) => {
         const client = await clients.current();
         // The client caches them, so the request is signed with these.
         const { secretAccessKey, sessionToken } = await credentialsOf(client);
         secrets.push(secretAccessKey, sessionToken);
-        return run(sdk, client, { abortSignal: signal }).catch((error: unknown) => {
-          clients.noteFailure(error);
-          throw error;
-        });
+        renewing = clients;
+        return this.followRedirect(client, () => run(sdk, client, { abortSignal: signal }));
       });
       // The credential providers ignore the signal.
       return await unlessAborted(done, signal);
     } catch (error) {
       const message = `cannot ${verb} ${this.name}/${key}: ${describeS3Error(error, secrets)}`;
-      const mayPass = isTransient(error);
-      // Some throttling has status 403, and must not be taken for a missing permission.
-      const isForbidden = !mayPass && REFUSALS.includes(statusOf(error) ?? 0);
-      throw new ObjectStoreError(message, isForbidden, mayPass, statusOf(error) !== undefined);
+      const { isTransient, isForbidden, endsCredentials } = classOf(error);
+      if (endsCredentials) renewing?.noteRejection();
+      throw new ObjectStoreError(message, isForbidden, isTransient, statusOf(error) !== undefined);
     } finally {
       clearTimeout(timer);
       this.inFlight.delete(controller);
+    }
+  }
+
+  /** The SDK can follow redirects too, but would send every request to the wrong region first. */
+  private async followRedirect<T>(client: S3Client, send: () => Promise<T>): Promise<T> {
+    const { bucket, endpoint } = this.location;
+    const triedRegion = await client.config.region();
+    try {
+      return await send();
+    } catch (error) {
+      const region = bucketRegionIn(error);
+      if (endpoint !== null || !region || region === triedRegion) throw error;
+      if (region !== this.bucketRegions.get(bucket)) this.options.onRedirect?.(region);
+      this.bucketRegions.set(bucket, region);
+      return send();
     }
   }
 }
 
 async function openClient(
   location: S3Location,
-  onRenewalFailure: (reason: string) => void,
+  bucketRegions: ReadonlyMap<string, string>,
+  onRenewalFailure: (reason: string) => void = () => {},
 ): Promise<{ sdk: Sdk; clients: RenewingS3Client }> {
   // The SDK is bundled, so its notice about the Node.js versions of later releases does not apply.
   process.env.AWS_SDK_JS_NODE_VERSION_SUPPORT_WARNING_DISABLED ??= 'true';
   const sdk = await import('@aws-sdk/client-s3');
-  const { AWS_REGION, AWS_DEFAULT_REGION } = process.env;
+  const region = await configuredRegion(location);
   const httpsAgent = await proxyAgent(process.env);
   const config: S3ClientConfig & { readonly ignoreCache: boolean } = {
     // The credential providers get this too. Without it, they read each file once per process.
     ignoreCache: true,
-    region: location.region ?? (AWS_REGION || AWS_DEFAULT_REGION || DEFAULT_REGION),
+    region: async () => bucketRegions.get(location.bucket) ?? region,
     ...(location.endpoint === null ? {} : { endpoint: location.endpoint }),
     forcePathStyle: location.pathStyle,
-    followRegionRedirects: location.endpoint === null,
     // Many compatible stores reject the SDK's checksum headers.
     requestChecksumCalculation: 'WHEN_REQUIRED',
     responseChecksumValidation: 'WHEN_REQUIRED',
@@ -222,6 +245,22 @@ async function openClient(
       ...(previous && { requestHandler: previous.config.requestHandler }),
     });
   return { sdk, clients: new RenewingS3Client(create, onRenewalFailure) };
+}
+
+async function configuredRegion({ region, endpoint }: S3Location): Promise<string> {
+  const named = region || process.env.AWS_REGION || process.env.AWS_DEFAULT_REGION;
+  // A profile's region is one of Amazon's, which another store may reject.
+  if (named || endpoint !== null) return named || DEFAULT_REGION;
+  const { loadConfig } = await import('@smithy/core/config');
+  // The SDK's own lookup would go on to ask the instance metadata service.
+  return loadConfig(
+    {
+      environmentVariableSelector: () => undefined,
+      configFileSelector: (profile) => profile.region || undefined,
+      default: DEFAULT_REGION,
+    },
+    { preferredFile: 'credentials', ignoreCache: true },
+  )();
 }
 
 /** Object Lock requires a checksum. Compatible stores accept MD5, which FIPS mode lacks. */
