@@ -103,7 +103,7 @@ export class UndeletedBucketView implements ObjectStore {
     return null;
   }
 
-  /** The oldest version of each key in a directory, and of some keys in each subdirectory. */
+  /** The oldest version of each key in a directory, and some keys of each subdirectory. */
   private async *listFirstVersions(
     directory: string,
     after: string,
@@ -117,10 +117,19 @@ export class UndeletedBucketView implements ObjectStore {
       if (page === null)
         throw new ObjectStoreError(`cannot list the versions of ${this.name}/${directory}`);
       this.hasHidden ||= page.hasMarkers;
-      const oldest = [...unfinished, ...page.versions].filter(
+      const versions = [...unfinished, ...page.versions];
+      const nextKey: string = page.next?.key ?? '';
+      if (nextKey.startsWith(prefix) && nextKey.includes('/', prefix.length)) {
+        // Only the name of a subdirectory is needed. It counts even if the page has nothing but
+        // delete markers from it, because versions may follow after any number of those.
+        versions.push({ key: nextKey, id: '' });
+        from = afterSubdirectory(directory, nextKey, from);
+      } else {
+        from = page.next;
+      }
+      const oldest = versions.filter(
         ({ key }, index, all) => key.startsWith(prefix) && key !== all[index + 1]?.key,
       );
-      from = nextPosition(directory, page, from);
       unfinished = from === null ? [] : oldest.splice(-1);
       this.remember(oldest.filter(({ key }) => !key.includes('/', prefix.length)));
       yield { versions: oldest, nowMs: page.nowMs };
@@ -142,15 +151,13 @@ function nameIn(directory: string, key: string): string {
   return key.slice(directory.length + 1, slash < 0 ? key.length : slash + 1);
 }
 
-/** Skips the rest of a subdirectory, of which only the name is needed. */
-function nextPosition(
+/** The position after the subdirectory that has `innerKey`. */
+function afterSubdirectory(
   directory: string,
-  { versions, next }: VersionPage,
+  innerKey: string,
   from: VersionPosition | null,
-): VersionPosition | null {
-  const last = versions.at(-1)?.key ?? '';
-  if (next === null || !last.includes('/', directory.length + 1)) return next;
-  const key = `${directory}/${nameIn(directory, last).slice(0, -1)}${AFTER_SLASH}`;
+): VersionPosition {
+  const key = `${directory}/${nameIn(directory, innerKey).slice(0, -1)}${AFTER_SLASH}`;
   if (key === from?.key)
     throw new ObjectStoreError('the store ignores where a listing of versions should continue');
   return { key, id: undefined };

@@ -48,6 +48,8 @@ export class Bucket {
   /** Machines that cannot reach it. */
   readonly blocked: Set<string> = new Set();
   readonly requests: { machine: string; verb: Verb; key: string }[] = [];
+  /** Every key of a versioned bucket. A delete marker stays when its versions have expired. */
+  private readonly versionedKeys = new Set<string>();
   private readonly storedUs = new Map<string, number>();
   private readonly world: SimWorld;
   private readonly prng: Prng;
@@ -128,12 +130,12 @@ export class Bucket {
       list: (directory, from) => {
         if (this.forbidsVersions) return Promise.reject(new ObjectStoreError('forbidden', true));
         return send('list', directory, () => {
-          const later = [...versions.keys()].filter(
+          const later = [...new Set([...versions.keys(), ...this.versionedKeys])].filter(
             (key) => key.startsWith(`${directory}/`) && key > (from?.key ?? ''),
           );
           const keys = later.sort().slice(0, this.pageNames);
           return {
-            versions: keys.map((key) => ({ key, id: '1' })),
+            versions: keys.filter((key) => versions.has(key)).map((key) => ({ key, id: '1' })),
             hasMarkers: keys.some((key) => !objects.has(key)),
             next: isLast(keys) ? null : { key: keys.at(-1) as string, id: '1' },
           };
@@ -146,7 +148,9 @@ export class Bucket {
       put: (key, bytes) =>
         send('put', key, () => {
           objects.set(key, bytes);
-          if (!this.versions?.has(key)) this.versions?.set(key, bytes);
+          if (this.versions === null || this.versions.has(key)) return;
+          this.versions.set(key, bytes);
+          this.versionedKeys.add(key);
         }),
       get: (key) => send('get', key, () => objects.get(key)?.slice() ?? null),
       remove: (key) => send('remove', key, () => void objects.delete(key)),
