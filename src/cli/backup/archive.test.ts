@@ -252,10 +252,11 @@ it('asks which history to take if there are several', async () => {
   const [first, second] = JSON.parse((await quoll('archive', 'list', archive, '--json')).out);
   const refusal = await quoll('restore', archive, '--dry-run');
   expect(refusal.code).toBe(3);
-  expect(refusal.err).toContain(`${first.id}, ${second.id}`);
+  expect(refusal.err).toContain(`${second.id}, ${first.id}`);
+  expect(refusal.err).toContain(`${first.id} (older):`);
   const choices = [...refusal.err.matchAll(/(zxid \w+).*"quoll restore .* (--dry-run .*)"/g)];
   expect(choices.map(([, , flags]) => flags)).toEqual(
-    [first, second].map(({ id }) => `--dry-run --history ${id}`),
+    [second, first].map(({ id }) => `--dry-run --history ${id}`),
   );
   for (const [, zxid, flags] of choices)
     expect((await quoll('restore', archive, ...flags.split(' '))).out).toContain(`${zxid},`);

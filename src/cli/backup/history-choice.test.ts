@@ -55,13 +55,22 @@ it('lists the histories instead of taking the one that seems to replace the othe
   expect(code).toBe(3);
   const [first, second] = await list();
   expect(err).toContain(
-    `${production.id}: hosts ${hostname()}; last upload ${first.lastUpload}; origin: none`,
+    `${production.id} (replaced by ${rehearsal.id}): hosts ${hostname()}; last upload ${first.lastUpload}; origin: none`,
   );
   expect(err).toContain(
     `${second.lastUpload}; origin: restored or recovered from ${production.id}`,
   );
+  expect(err.match(/(?<=--history )[0-9a-f]{8}/g)).toEqual([rehearsal.id, production.id]);
+  expect(err).toContain(`${rehearsal.id} (newest):`);
   const chosen = await quoll('restore', ...configOf('lost'), '--history', production.id);
   expect(chosen).toMatchObject({ code: 0, out: expect.stringContaining(await lastOfProduction()) });
+});
+
+it('warns of a chosen history only if it was replaced', async () => {
+  const { production, rehearsal } = histories;
+  const restore = (id: string) => quoll('restore', archive, '--dry-run', '--history', id);
+  expect((await restore(production.id)).err).toContain(`was replaced by ${rehearsal.id}`);
+  expect(await restore(rehearsal.id)).toMatchObject({ code: 0, err: '' });
 });
 
 it('reads the ancestors of a history, although another has replaced them first', async () => {

@@ -39,6 +39,12 @@ export async function chooseHistories(
       `reading history ${chosen.id}, to which ${directory} belongs. Other histories may have later writes: ${others.join(', ')}. Compare them with "quoll archive list", and choose one with --history`,
     );
   }
+  const successor = archive.successorOf(chosen);
+  if (id !== undefined && successor !== undefined) {
+    warn(
+      `history ${chosen.id} was replaced by ${successor.id}, and lacks the writes since then. Unless that was a rehearsal, choose the newest history in "quoll archive list"`,
+    );
+  }
   return lineage.slice(until === undefined ? -1 : indexAt(lineage, until, id !== undefined));
 }
 
@@ -61,17 +67,24 @@ async function clusterIdIn(dataDir: string): Promise<string | null> {
 export function withHistoryCommands(error: unknown, typed: TypedCommand): unknown {
   if (!(error instanceof SeveralHistoriesError)) return error;
   const lines = error.histories
-    .flatMap((history) => [descriptionOf(history), `  ${choiceOf(history, typed)}`])
+    .flatMap((history) => [descriptionOf(history, error), `  ${choiceOf(history, typed)}`])
     .map((line) => `\n  ${printable(line)}`);
   const advice = `A rehearsal cannot be told from a real restore, so choose one with --history:${lines.join('')}`;
   return unusable(error.file, error.what, advice);
 }
 
-function descriptionOf({ id, hosts, writtenMs, origins }: ArchivedHistory): string {
+function descriptionOf(
+  history: ArchivedHistory,
+  { archive, histories }: SeveralHistoriesError,
+): string {
+  const { id, hosts, writtenMs, origins } = history;
   const names = [...new Set(hosts.map(({ name }) => name))].sort().join(', ') || 'unknown';
   const parents = [...new Set(origins.map(({ parent }) => parent.slice(0, ID_DIGITS)))];
   const origin = parents.length === 0 ? 'none' : `restored or recovered from ${parents.join(', ')}`;
-  return `${id}: hosts ${names}; last upload ${new Date(writtenMs).toISOString()}; origin: ${origin}`;
+  const successor = archive.successorOf(history);
+  const age = history === histories[0] ? 'newest' : 'older';
+  const state = successor === undefined ? age : `replaced by ${successor.id}`;
+  return `${id} (${state}): hosts ${names}; last upload ${new Date(writtenMs).toISOString()}; origin: ${origin}`;
 }
 
 function choiceOf({ id, ranges }: ArchivedHistory, typed: TypedCommand): string {

@@ -154,7 +154,7 @@ export class Archive {
         'the archive is empty',
         'Check the URL and the endpoint',
       );
-    if (found.length > 0) throw new SeveralHistoriesError(this.name, found);
+    if (found.length > 0) throw new SeveralHistoriesError(this, found);
     const ids = idsOf(this.histories);
     const what =
       id === undefined
@@ -172,8 +172,7 @@ export class Archive {
     const { retained } = this;
     if (id !== undefined || retained.length <= 1) return this.choose(id);
     const [own, ...clones] = retained.filter((one) => one.cluster === cluster);
-    if (own === undefined || clones.length > 0)
-      throw new SeveralHistoriesError(this.name, retained);
+    if (own === undefined || clones.length > 0) throw new SeveralHistoriesError(this, retained);
     return own;
   }
 
@@ -205,11 +204,16 @@ export class Archive {
 
 /** Unlike with a `WrongSourceError`, there is data that an empty server must not replace. */
 export class SeveralHistoriesError extends StorageError {
+  readonly archive: Archive;
+  /** The latest upload first, but replaced ones last, because their dates may be wrong. */
   readonly histories: readonly ArchivedHistory[];
 
-  constructor(name: string, histories: readonly ArchivedHistory[]) {
+  constructor(archive: Archive, oldestFirst: readonly ArchivedHistory[]) {
+    const rank = (one: ArchivedHistory): number => Number(archive.successorOf(one) !== undefined);
+    const histories = oldestFirst.toReversed().sort((a, b) => rank(a) - rank(b));
     const what = `the archive has several histories: ${idsOf(histories)}`;
-    super('foreign', name, -1, -1, what, CHOOSE_ADVICE);
+    super('foreign', archive.name, -1, -1, what, CHOOSE_ADVICE);
+    this.archive = archive;
     this.histories = histories;
   }
 }
