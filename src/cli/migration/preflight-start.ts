@@ -123,7 +123,7 @@ async function checkArchive(
   const { location } = archive;
   const { store } = openArchive(archive, config, {
     ...io,
-    openS3: (at) => new S3Store(at, () => {}),
+    openS3: (at) => new S3Store(at),
   });
   try {
     await store.list(ROOT)[Symbol.asyncIterator]().next();

@@ -36,7 +36,7 @@ import { findHidden, hiddenText, overwrittenText } from './hidden.ts';
 import type { ArchivedHistory } from './history.ts';
 import { WRITER_ID_BYTES } from './names.ts';
 import type { ArchiveObjects } from './objects.ts';
-import { type OpenArchiveIo, openArchive } from './open.ts';
+import { FULL_PAGE_NAMES, type OpenArchiveIo, openArchive } from './open.ts';
 import { RetryingStore } from './retrying-store.ts';
 import { ARCHIVE_TUNING, restAfterListingMs } from './tuning.ts';
 import { isUnused } from './unused.ts';

@@ -15,7 +15,7 @@ export interface OpenArchiveIo extends ArchiveIo {
   readonly disk: Disk;
   readonly logger: Logger;
   /** Absent: the archive can only be a directory. */
-  readonly openS3?: (location: S3Location) => ObjectStore;
+  readonly openS3?: (location: S3Location, pageNames: number) => ObjectStore;
   /** Set if the archive is encrypted. */
   readonly archiveKeys?: KeyFile;
 }

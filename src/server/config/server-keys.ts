@@ -119,7 +119,10 @@ export interface ServerKeys {
   readonly 'quoll.archive.url'?: string;
   /** The HTTP or HTTPS URL of an S3-compatible store. Default: Amazon S3. */
   readonly 'quoll.archive.endpoint'?: string;
-  /** The bucket's region. Default: AWS_REGION, or us-east-1. */
+  /**
+   * The bucket's region. Default: AWS_REGION; without an endpoint, the AWS profile's region;
+   * otherwise us-east-1.
+   */
   readonly 'quoll.archive.region'?: string;
   /**
    * Puts the bucket in the path of each request instead of the host name. Default: true with an

@@ -27,7 +27,7 @@ type Call<T> = (sdk: Sdk, client: S3Client, request: Request) => Promise<T>;
 export interface S3StoreOptions {
   /** The most names in one page of a listing. Absent: the store's limit, which is 1,000 on S3. */
   readonly pageNames?: number | undefined;
-  /** The regions to which buckets have redirected. Stores that share it are redirected only once. */
+  /** The regions to which buckets have redirected. Stores that share it get only one redirect. */
   readonly bucketRegions?: Map<string, string>;
   readonly onRedirect?: (region: string) => void;
   /** Learns why the previous credentials stay in use. */
