@@ -27,7 +27,7 @@ import {
   processMemory,
 } from '../common/io/node/process/process-facts.ts';
 import { releaseMemory } from '../common/io/node/process/release-memory.ts';
-import { S3Store } from '../common/io/node/s3/s3-store.ts';
+import { s3Opener } from '../common/io/node/s3/s3-store.ts';
 import { keepWildcardsToIpv4 } from '../common/io/node/sockets/wildcard.ts';
 import { IoThreads } from '../common/io/node/threads/io-threads.ts';
 import { HttpPorts } from '../server/admin/http/ports.ts';
@@ -119,7 +119,6 @@ async function startWith(
   });
   const dnsCache = new DnsCacheFile(`${config.dataDir}/quoll/addresses`, resolver, logger);
   await dnsCache.load();
-  const bucketRegions = new Map<string, string>();
   const starting = startReplica(config, {
     logger,
     releaseMemory,
@@ -139,17 +138,7 @@ async function startWith(
     hostName: hostName(),
     userId: process.geteuid?.(),
     absolutePath,
-    openS3: (location, pageNames) =>
-      new S3Store(location, {
-        pageNames,
-        bucketRegions,
-        onRedirect: (region) =>
-          logger.info(
-            { region },
-            'the bucket is in another region; set quoll.archive.region to it',
-          ),
-        onRenewalFailure: (reason) => logger.warn({ reason }, 'cannot renew the AWS credentials'),
-      }),
+    openS3: s3Opener(logger),
     probeWriters,
     mounts: containerMounts(),
     rewriteFile,

@@ -4,10 +4,11 @@ import { createServer } from 'node:http';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { S3Store, type S3StoreOptions } from './s3-store.ts';
+import { S3Store, type S3StoreOptions, s3Opener } from './s3-store.ts';
 
 type Refusal = { status: number; code: string; headers?: object; fields?: string };
 
+const LOCATION = { bucket: 'bucket', prefix: '', endpoint: null, region: null, pathStyle: true };
 const HOME = 'eu-west-1';
 const HEADER = { 'x-amz-bucket-region': HOME };
 /** What Amazon S3 answers to a request that is meant for another region than the bucket's. */
@@ -54,11 +55,10 @@ async function amazon(refuse: (region: string) => Refusal | undefined = () => un
     rmSync(directory, { recursive: true });
   });
   const open = (location = {}, options: S3StoreOptions = {}) => {
-    const defaults = { bucket: 'bucket', prefix: '', endpoint: null, region: null };
-    stores.push(new S3Store({ ...defaults, pathStyle: true, ...location }, options));
+    stores.push(new S3Store({ ...LOCATION, ...location }, options));
     return stores.at(-1) as S3Store;
   };
-  return { endpoint, open, requests, regions: () => requests.map(({ region }) => region) };
+  return { endpoint, open, stores, requests, regions: () => requests.map(({ region }) => region) };
 }
 
 const put = (store: S3Store) => store.put('key', Uint8Array.of(1));
@@ -98,15 +98,19 @@ describe('the region', () => {
 
 describe('a redirect', () => {
   it.each(REDIRECTS)('with $code is followed, remembered and reported once', async (redirect) => {
-    const { open, regions } = await amazon((region) => (region === HOME ? undefined : redirect));
-    const options = { bucketRegions: new Map(), onRedirect: vi.fn() };
-    const store = open({}, options);
+    const { stores, regions } = await amazon((region) => (region === HOME ? undefined : redirect));
+    const info = vi.fn();
+    const open = s3Opener({ info });
+    const [store, other] = [open(LOCATION, 1), open(LOCATION, 1)];
+    stores.push(store, other);
     await Promise.all([put(store), store.list('v1').next(), store.get('key')]);
     const earlier = regions().length;
     await put(store);
-    await put(open({}, options));
+    await put(other);
     expect(regions().slice(earlier)).toEqual([HOME, HOME]);
-    expect(options.onRedirect.mock.calls).toEqual([[HOME]]);
+    expect(info.mock.calls).toEqual([
+      [{ region: HOME }, expect.stringContaining('archive.region')],
+    ]);
   });
 
   it('applies only to its bucket', async () => {

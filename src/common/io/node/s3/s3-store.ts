@@ -2,6 +2,7 @@ import { createHash, getFips } from 'node:crypto';
 import type { PutObjectCommandInput, S3Client, S3ClientConfig } from '@aws-sdk/client-s3';
 import { errorOf } from '../../../base/error-of.ts';
 import { unlessAborted } from '../../abort.ts';
+import type { Logger } from '../../logger.ts';
 import {
   type FirstVersions,
   type NamePage,
@@ -209,6 +210,17 @@ export class S3Store implements ObjectStore {
       return send();
     }
   }
+}
+
+/** Opens the stores of one server, which log their events and learn from each other's redirects. */
+export function s3Opener(logger: Logger): (location: S3Location, pageNames: number) => S3Store {
+  const shared: S3StoreOptions = {
+    bucketRegions: new Map(),
+    onRedirect: (region) =>
+      logger.info({ region }, 'the bucket is in another region; set quoll.archive.region to it'),
+    onRenewalFailure: (reason) => logger.warn({ reason }, 'cannot renew the AWS credentials'),
+  };
+  return (location, pageNames) => new S3Store(location, { ...shared, pageNames });
 }
 
 async function openClient(
