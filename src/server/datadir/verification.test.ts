@@ -5,7 +5,7 @@ import { NodeSecrets } from '../../common/io/node/crypto/secrets.ts';
 import { checkStorage } from '../storage/checking/check.ts';
 import { pathsOf } from '../storage/files.ts';
 import { RECORD_HEADER_BYTES } from '../storage/log/record.ts';
-import { encodeSegmentHeader, SEGMENT_HEADER_BYTES } from '../storage/log/segment-file.ts';
+import { SEGMENT_HEADER_BYTES } from '../storage/log/segment-file.ts';
 import { FOOTER_BYTES, snapshotName } from '../storage/snapshots/snapshot-file.ts';
 import { checksums, DATA_DIR } from '../storage/storage.test-helper.ts';
 import type { Superblock } from '../storage/superblock/superblock.ts';
@@ -21,7 +21,6 @@ import {
   segmentPath,
 } from './sample-directory.test-helper.ts';
 import {
-  CLUSTER_ID,
   clone,
   diskWith,
   flipped,
@@ -41,6 +40,12 @@ import {
 import { StoredLogReader } from './stored-log.ts';
 
 const SUPERBLOCK_HEADER_BYTES = 128;
+
+function asFormat1(segment: Uint8Array): Uint8Array {
+  viewOf(segment).setUint32(8, 1);
+  viewOf(segment).setUint32(0, checksums.crc32(segment, 4, SEGMENT_HEADER_BYTES, 0));
+  return segment;
+}
 
 type Fault = (directory: SampleDirectory) => SampleDirectory;
 
@@ -166,12 +171,7 @@ describe('the files together', () => {
       ['fatal: torn write', 'note: torn write'],
       /^zxid 5.*1.qlog ends with a corrupt record/,
     ],
-    [
-      'a segment for tagged batches',
-      (d) => d.edit(segmentPath(3), () => encodeSegmentHeader(checksums, 3, CLUSTER_ID, true)),
-      [],
-      WHOLE,
-    ],
+    ['a segment of format 1', (d) => d.edit(segmentPath(3), asFormat1), [], WHOLE],
     [
       'stray bytes before a used segment',
       (d) => d.edit(segmentPath(1), bit(-1)),

@@ -1,6 +1,5 @@
 import type { Anchor } from '../../../common/base/anchor.ts';
 import { viewOf } from '../../../common/base/bytes.ts';
-import { TAGGED_KIND } from '../../../common/base/tagged-kind.ts';
 import { StorageError } from '../errors.ts';
 import { createAtomically, hex16, listIfThere, removeIfThere, ZEROS } from '../files.ts';
 import type { StorageParts } from '../parts.ts';
@@ -36,9 +35,8 @@ export async function stageEntries(
   adoption: Adoption,
 ): Promise<void> {
   const { disk, checksums, directory, clusterId } = place;
-  const isTagged = adoption.entries.some(({ kind }) => kind === TAGGED_KIND);
   await createAtomically(disk, directory, hex16(staged) + EXTENSION, async (file) => {
-    let buffers: Uint8Array[] = [encodeSegmentHeader(checksums, staged, clusterId, isTagged)];
+    let buffers: Uint8Array[] = [encodeSegmentHeader(checksums, staged, clusterId)];
     let from = 0;
     let end = SEGMENT_HEADER_BYTES;
     let previous = previousHash;

@@ -12,7 +12,6 @@ import type { Anchor } from '../../../common/base/anchor.ts';
 import { assert } from '../../../common/base/assert.ts';
 import { equalBytes, viewOf } from '../../../common/base/bytes.ts';
 import { LOG_BODY_BYTES_MAX } from '../../../common/base/limits.ts';
-import { TAGGED_KIND } from '../../../common/base/tagged-kind.ts';
 import { type DiskFile, isDiskError } from '../../../common/io/disk.ts';
 import { withoutFirst, writeAll, writeZeros, ZEROS } from '../files.ts';
 import { rewriteSegment } from '../recovery/loss.ts';
@@ -42,12 +41,11 @@ import {
   type Segment,
 } from './segment-file.ts';
 import { SegmentSyncer } from './segment-syncer.ts';
-import { tagSegments } from './tagged-segments.ts';
 
 export type AppendDone = (error: Error | null) => void;
 export type LogWriterOptions = Omit<
   PreallocatorOptions,
-  'isNew' | 'bytesAppended' | 'writeBytes' | 'isTagged' | 'onReady' | 'onSkipped' | 'onFailure'
+  'isNew' | 'bytesAppended' | 'writeBytes' | 'onReady' | 'onSkipped' | 'onFailure'
 >;
 
 const AVERAGED_WRITES = 16;
@@ -126,7 +124,6 @@ export class LogWriter {
       isNew: content.tail.slot === 0,
       bytesAppended: () => this.bytesAppended,
       writeBytes: () => this.writeBytes,
-      isTagged: () => this.openSegments.some(({ segment }) => segment.isTagged),
       onReady: () => this.resume(),
       onSkipped: (segment: Segment) => this.segments.push(segment),
       onFailure: (error: Error) => this.onSupplyFailure(error),
@@ -216,15 +213,7 @@ export class LogWriter {
   }
 
   private writeBuffers(): void {
-    if (this.current.isTagged || !this.entries.some(isTagged)) {
-      this.file.write(this.buffers, this.writeAt, this.onWritten);
-      return;
-    }
-    // The empty segments too, so that appends to them need no second fsync.
-    tagSegments(this.options, this.openSegments).then(
-      () => this.writeBuffers(),
-      (error: Error) => this.onWritten(error, 0),
-    );
+    this.file.write(this.buffers, this.writeAt, this.onWritten);
   }
 
   /** Prepares a write of as many entries as fit in the segment. Returns false if none fits. */
@@ -290,12 +279,8 @@ export class LogWriter {
   };
 
   private rewriteWhenInPlace(error: unknown): void {
-    const { options } = this;
-    const write = async (): Promise<void> => {
-      if (this.entries.some(isTagged)) await tagSegments(options, this.openSegments);
-      await writeAll(this.file, this.buffers, this.writeAt);
-    };
-    options.directories.retryIfMissing(error, write).then(
+    const write = (): Promise<void> => writeAll(this.file, this.buffers, this.writeAt);
+    this.options.directories.retryIfMissing(error, write).then(
       () => this.finishWrite(),
       (failure: Error) =>
         isDiskError(failure, 'ENOSPC') ? this.onWritten(failure, 0) : this.fail(failure),
@@ -575,10 +560,6 @@ export class LogWriter {
       await this.syncer.close(this.file);
     }
   }
-}
-
-function isTagged({ kind }: LogEntry): boolean {
-  return kind === TAGGED_KIND;
 }
 
 export function appendAll(

@@ -40,8 +40,6 @@ export interface PreallocatorOptions {
   readonly bytesAppended: () => number;
   /** The typical size of the log's recent writes. */
   readonly writeBytes: () => number;
-  /** Whether new segments get the format for tagged records. */
-  readonly isTagged: () => boolean;
   readonly onReady: () => void;
   /** A segment was skipped, and stays empty. */
   readonly onSkipped: (segment: Segment) => void;
@@ -259,7 +257,6 @@ export class SegmentPreallocator {
       bytes,
       options.clusterId,
       (file) => this.fill(file, bytes),
-      options.isTagged(),
     );
     const file = await openForAppends(options.disk, segment, options.forceSync);
     // Not earlier: an attempt that is repeated must not leave a segment that the log does not list.

@@ -20,9 +20,9 @@ export const SEGMENT_HEADER_BYTES = 512;
 export const SEGMENT_BYTES_FIRST = 262_144;
 export const SEGMENT_EXTENSION = '.qlog';
 const MAGIC = 0x514c4f47;
-const VERSION = 1;
-/** The same layout, but records may be of `TAGGED_KIND`. */
-export const TAGGED_SEGMENT_VERSION = 2;
+const VERSION = 2;
+/** Stored by 0.11.0: the same layout. Records of any kind may be appended to such a segment. */
+const FIRST_VERSION = 1;
 
 /** A segment's metadata in memory. */
 export interface Segment {
@@ -30,11 +30,6 @@ export interface Segment {
   readonly path: string;
   /** The size of the file. */
   readonly bytes: number;
-  /**
-   * This process has written `TAGGED_SEGMENT_VERSION` to the header. A header that was only read
-   * does not count: after an I/O error, the page cache may have it and the device not.
-   */
-  isTagged: boolean;
   /** Slot of the first record; 0 while there is none. */
   firstSlot: number;
   /** The offset after the last record. */
@@ -49,7 +44,7 @@ const MARK_EVERY_BYTES = 262_144;
 export function emptySegment(directory: string, sequence: number, bytes: number): Segment {
   const path = `${directory}/${hex16(sequence)}${SEGMENT_EXTENSION}`;
   const end = SEGMENT_HEADER_BYTES;
-  return { sequence, path, bytes, isTagged: false, firstSlot: 0, end, marks: [] };
+  return { sequence, path, bytes, firstSlot: 0, end, marks: [] };
 }
 
 export function noteRecord(segment: Segment, slot: number, offset: number, end: number): void {
@@ -83,12 +78,11 @@ export function encodeSegmentHeader(
   checksums: Checksums,
   sequence: number,
   clusterId: Uint8Array,
-  isTagged = false,
 ): Uint8Array {
   const bytes = new Uint8Array(SEGMENT_HEADER_BYTES);
   const view = viewOf(bytes);
   view.setUint32(4, MAGIC);
-  view.setUint32(8, isTagged ? TAGGED_SEGMENT_VERSION : VERSION);
+  view.setUint32(8, VERSION);
   setU64(view, 12, sequence);
   bytes.set(clusterId, 20);
   view.setUint32(0, checksums.crc32(bytes, 4, SEGMENT_HEADER_BYTES, 0));
@@ -97,7 +91,7 @@ export function encodeSegmentHeader(
 
 /**
  * Returns the problem with the header, or null. A segment is renamed into place only after it is
- * synced, and a sector is rewritten atomically, so a bad header is never the result of a crash.
+ * synced, so a bad header is never the result of a crash.
  */
 export function checkSegmentHeader(
   checksums: Checksums,
@@ -114,7 +108,7 @@ export function checkSegmentHeader(
     return damage('the segment header is corrupt');
   }
   const version = view.getUint32(8);
-  if (version !== VERSION && version !== TAGGED_SEGMENT_VERSION) {
+  if (version !== VERSION && version !== FIRST_VERSION) {
     const what = `the file was written by a later version of Quoll (format ${version})`;
     return new StorageError('version', path, 8, -1, what);
   }
@@ -143,13 +137,10 @@ export async function createSegment(
   clusterId: Uint8Array,
   fillRest: (file: DiskFile) => Promise<void> = (file) =>
     writeZeros(file, SEGMENT_HEADER_BYTES, bytes),
-  isTagged = false,
 ): Promise<Segment> {
   await createAtomically(disk, directory, hex16(sequence) + SEGMENT_EXTENSION, async (file) => {
-    await writeAll(file, [encodeSegmentHeader(checksums, sequence, clusterId, isTagged)], 0);
+    await writeAll(file, [encodeSegmentHeader(checksums, sequence, clusterId)], 0);
     await fillRest(file);
   });
-  const segment = emptySegment(directory, sequence, bytes);
-  segment.isTagged = isTagged;
-  return segment;
+  return emptySegment(directory, sequence, bytes);
 }
