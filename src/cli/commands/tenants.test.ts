@@ -1,13 +1,12 @@
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { PassThrough } from 'node:stream';
-import { expect, it, onTestFinished, vi } from 'vitest';
+import { expect, it, onTestFinished } from 'vitest';
 import { startHttp } from '../../../test/kit/http.test-helper.ts';
 import { newDirectory, TestRun } from '../../../test/kit/running-server.test-helper.ts';
 import { httpAs, memberOf, RawSession } from '../../../test/kit/tenants.test-helper.ts';
 import { escapePath } from '../../common/base/platform.test-helper.ts';
 import { CreateMode, Err, Op } from '../../common/protocol/constants.ts';
 import type { PolicyDocument } from '../../common/protocol/policy.ts';
-import { State } from '../../core/state/state.ts';
 import { connect } from '../../entry/client.ts';
 import { pathBody } from '../../server/port/server.test-helper.ts';
 import { runWithStdio } from '../stdio.test-helper.ts';
@@ -262,14 +261,6 @@ it.each(['SHA1', 'SHA-256', 'SHA-512/256', 'SHA3-256'])(
     expect((await runWithStdio([...create, 'digest:shop:pässword'])).code).toBe(0);
   },
 );
-
-it('advises an upgrade to servers that are held at a feature level without policies', async () => {
-  const { tenants, file } = await start();
-  const level = vi.spyOn(State.prototype, 'level', 'get').mockReturnValue(3);
-  onTestFinished(() => level.mockRestore());
-  const { code, err } = await tenants('apply', file({ '/shop': { znodes: 9 } }));
-  expect([code, err]).toEqual([1, expect.stringContaining('upgrade the servers')]);
-});
 
 it('warns of a new member that may hold a password', async () => {
   const { dataDir } = await start();

@@ -335,7 +335,7 @@ it('refuses a counter that stays too low, unless it is forced', async () => {
   onTestFinished(withholdExactWrites());
   const refused = await undo('/low', to, args);
   expect(refused.code).toBe(1);
-  expect(refused.err).toMatch(/an older Quoll.*cannot be raised.*nothing was written/s);
+  expect(refused.err).toMatch(/ZooKeeper.*cannot be raised.*nothing was written/s);
   expect(await undo('/low', to, [...args, '--force'])).toMatchObject({ code: 0 });
   await older.end();
 });

@@ -87,7 +87,7 @@ function explain(error: ZooKeeperError): string {
     case Err.sessionClosedRequireSaslAuth:
       return 'authentication failed';
     case Err.unimplemented:
-      return 'the server is not Quoll, or its feature level is too low for this policy; upgrade the servers, which raises the level even if quoll.maxFeatureLevel is set';
+      return 'the server is not Quoll';
     case Err.badVersion:
       return 'the policy has another version, so nothing changed; see "quoll tenants show"';
     case Err.badArguments:

@@ -36,7 +36,7 @@ export function incompleteText({ path, label }: Pick<GuardInfo, 'path' | 'label'
 }
 
 export interface ExactAnnouncement {
-  /** Whether the ensemble has reached the feature level of the writes. */
+  /** Always true. The commands of version 0.11.0 use the exact writes only then. */
   readonly writes: boolean;
   readonly guards: readonly GuardInfo[];
   /** Whether a hard quota refuses writes. */

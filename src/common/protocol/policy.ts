@@ -139,8 +139,6 @@ export interface PolicyStatus {
   readonly tenants: readonly TenantUsage[];
   /** What the current policy has replaced, or null for no policy. Absent if that is not known. */
   readonly previous?: PolicyDocument | null;
-  /** The ensemble's feature level. Only the commands of version 0.10.0 read it. */
-  readonly level?: number;
 }
 
 export interface PolicyStatusWithUse extends PolicyStatus {

@@ -105,7 +105,7 @@ function exactFields({ counter, stat, lifetime }: Znode): string {
   return `${fields}, ${'ttlMs' in lifetime ? `"ttlMs": ${lifetime.ttlMs}` : '"container": true'}`;
 }
 
-/** Also escapes what an editor or a terminal would act on, and what `load` of 0.10.0 would alter. */
+/** Also escapes what an editor or a terminal would act on, and what looks like a decoding error. */
 function quoted(text: string): string {
   return printable(JSON.stringify(text))
     .replaceAll('\uFEFF', '\\ufeff')

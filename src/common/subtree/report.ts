@@ -16,7 +16,7 @@ import { type CopyChoices, rulesOfCommand } from './rules.ts';
 
 export const HIDDEN_KINDS =
   'the source does not reveal container and TTL znodes, so any become persistent';
-const WITHOUT_EXACT_WRITES = 'the destination is ZooKeeper or an older Quoll, which cannot set';
+const WITHOUT_EXACT_WRITES = 'the destination is ZooKeeper, which cannot set';
 
 /** The paths are those of the destination, except for `skippedEphemerals`. */
 export interface WriteReport {

@@ -52,19 +52,6 @@ describe('replies to writes', () => {
     expect(checkWriteReplies(evidenceOf({ calls: [unanswered] }))).toEqual([]);
   });
 
-  it('may refuse a write for its feature level, until the session has seen that level', () => {
-    const raise = commandOf({ kind: CommandKind.openEpoch, level: 4 }, { zxid: 5 });
-    const breaches = (opcode: number, zxid: number, log = [raise]) => {
-      const refused = callOf({ opcode, err: Err.unimplemented, invokedUs: 2, endedUs: 3 });
-      const calls = [callOf({ opcode: Op.exists, zxid }), refused];
-      return checkWriteReplies(evidenceOf({ calls }, log)).length;
-    };
-    expect(breaches(Op.createExact, 5)).toBe(0);
-    expect(breaches(Op.createExact, 6)).toBe(1);
-    expect(breaches(Op.createExact, 6, [{ ...raise, level: 3 }])).toBe(0);
-    expect(breaches(Op.setData, 5)).toBe(1);
-  });
-
   it('come from the one command that is applied, not from a repeat', () => {
     const repeat = commandOf({ slot: 2 }, { zxid: 9, verdict: ApplyVerdict.repeat });
     const log = [commandOf({}, told), repeat];

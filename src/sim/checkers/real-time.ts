@@ -4,7 +4,7 @@ import type { Call } from '../history.ts';
 import { isWrite } from './session-order.ts';
 
 /**
- * A write that is rejected for lack of disk space, or before its feature level, is not in the log.
+ * A write that is rejected for lack of disk space is not in the log.
  * Its reply carries the last zxid that the server knows, which may be stale.
  */
 function tookPlace(call: Call): boolean {

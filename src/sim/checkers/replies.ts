@@ -6,7 +6,6 @@ import { Err, Op } from '../../common/protocol/constants.ts';
 import { ERR_GUARDED } from '../../common/protocol/exact.ts';
 import { ListFilter } from '../../common/protocol/keeper.ts';
 import type { RecordOf } from '../../common/protocol/records.ts';
-import { traitsOf } from '../../common/protocol/traits.ts';
 import { CommandKind } from '../../core/state/command.ts';
 import type { Model } from '../../core/state/model.test-helper.ts';
 import { isEphemeral } from '../../core/state/model-parts.test-helper.ts';
@@ -58,26 +57,9 @@ export function checkWriteReplies({ history, log }: Evidence): string[] {
   for (const call of history.answered) {
     const isWrite = !READS.includes(call.opcode) && call.opcode !== Op.sync;
     if (!isWrite || call.opcode === Op.addWatch || logged.has(callKey(call))) continue;
-    const isTooEarly = call.err === Err.unimplemented && mayPrecedeLevel(call, { history, log });
-    if (!REFUSALS.includes(call.err) && !isTooEarly)
-      breaches.push(`${describe(call)} is not in the log`);
+    if (!REFUSALS.includes(call.err)) breaches.push(`${describe(call)} is not in the log`);
   }
   return breaches;
-}
-
-/**
- * Whether the call's server may have been below the feature level of its write. A server can lag,
- * but not behind a zxid that the session had seen when it sent the call.
- */
-function mayPrecedeLevel(call: Call, { history, log }: Evidence): boolean {
-  const needed = traitsOf(call.opcode)?.write?.level ?? 1;
-  if (needed === 1) return false;
-  const raised = log.findIndex(({ level = 0 }) => level >= needed);
-  if (raised < 0) return true;
-  const zxid = log.slice(0, raised + 1).reduce((max, one) => Math.max(max, one.outcome.zxid), 0);
-  return !history.answered.some(
-    (seen) => seen.session === call.session && seen.endedUs < call.invokedUs && seen.zxid > zxid,
-  );
 }
 
 /**

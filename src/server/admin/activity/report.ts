@@ -58,8 +58,7 @@ export interface SessionClient {
   readonly tenant: string | null;
   readonly identity: string;
   readonly address: string;
-  /** Version 0.10.0 omits it. */
-  readonly port?: number;
+  readonly port: number;
   readonly establishedMs: number;
   readonly requests: number;
   readonly watches: number;

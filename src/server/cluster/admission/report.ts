@@ -60,8 +60,7 @@ export function decodeReport(reader: Reader): PeerReport {
     watermark: takeWatermark(reader),
     candidacy: { priority: reader.i32(), isHealthy: reader.bool() },
     used: takeUsed(reader),
-    // Versions 0.8.0 and 0.9.0 send none, and their hellos cannot be told from those of 0.10.0.
-    lastSlot: reader.remaining > 0 ? reader.f64() : 0,
+    lastSlot: reader.f64(),
   };
 }
 

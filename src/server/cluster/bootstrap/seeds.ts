@@ -24,7 +24,7 @@ export interface Seed {
   readonly acceptedEpoch: number;
   /** The last transaction of the source. */
   readonly zxid: number;
-  /** Of ZooKeeper's data. They are not stored, and versions up to 0.10.0 send none. */
+  /** Of ZooKeeper's data. They are not stored, so a seed that is read from disk has none. */
   readonly counts?: TreeCounts | undefined;
   /** Of a take-over: the counts at its latest zxids, oldest first. Version 0.11.0 sends none. */
   readonly trail?: readonly CountsAt[] | undefined;
@@ -133,7 +133,7 @@ function countsText({ znodes, dataBytes }: TreeCounts): string {
 function chooseTree(best: VoterSeed, equals: readonly VoterSeed[]): SeedChoice | string {
   const trees = new Map<string, number[]>();
   for (const { id, counts } of equals) {
-    // A voter that sends no counts does not compare them either, and all must choose alike.
+    // Without every voter's counts, the voters could not all choose alike.
     if (counts === undefined) return { serverId: best.id };
     const tree = countsText(counts);
     trees.set(tree, [...(trees.get(tree) ?? []), id]);

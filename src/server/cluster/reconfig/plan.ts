@@ -123,9 +123,7 @@ function planLines(view: ReconcilerView): ReconcilerStep {
   const changed = files.filter(({ id, desired }) => !sameLines(desired, membership, id));
   if (changed.length === 0) return { kind: 'none' };
   if (files.length < voters.length) {
-    return wait(
-      'a voter has reconfigEnabled=true, quoll.applyServerLines=never or an older version',
-    );
+    return wait('a voter has reconfigEnabled=true or quoll.applyServerLines=never');
   }
   const steps = changed.map(({ id, desired }) => planChange(id, desired, view));
   const ready = steps.filter((step) => step.kind === 'applyLines');

@@ -83,7 +83,7 @@ export const FINDINGS = {
   ],
   'limited-checks': [
     'note',
-    'Run "quoll status --data-dir DIR" on a server, or pass the super user\'s credentials. Or add hlth and mbrs to 4lw.commands.whitelist, and upgrade servers that do not have them.',
+    'Run "quoll status --data-dir DIR" on a server, or pass the super user\'s credentials. Or add hlth and mbrs to 4lw.commands.whitelist.',
   ],
   'mixed-versions': ['note', 'Finish the rolling upgrade.'],
 } as const;

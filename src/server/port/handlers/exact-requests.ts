@@ -1,9 +1,8 @@
 import { equalBytes } from '../../../common/base/bytes.ts';
 import type { Reader } from '../../../common/base/reader.ts';
 import { utf8Encode } from '../../../common/base/utf8.ts';
-import { Err, Op, Perm } from '../../../common/protocol/constants.ts';
+import { Err, Perm } from '../../../common/protocol/constants.ts';
 import { EXACT_PATH, type ExactAnnouncement } from '../../../common/protocol/exact.ts';
-import { isWriteAt } from '../../../common/protocol/traits.ts';
 import { CommandFlag } from '../../../core/state/command.ts';
 import { SEE } from '../../../core/state/policy/trie-node.ts';
 import type { Caller } from '../caller.ts';
@@ -37,7 +36,7 @@ function writeAnnouncement(caller: Caller): void {
     });
   });
   const announcement: ExactAnnouncement = {
-    writes: isWriteAt(Op.guard, state.level),
+    writes: true,
     guards,
     enforcesQuota: (caller.flags & CommandFlag.enforceQuota) !== 0,
   };

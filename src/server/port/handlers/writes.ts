@@ -1,7 +1,6 @@
 import { CHECKS, check } from '../../../common/base/check.ts';
 import type { Reader } from '../../../common/base/reader.ts';
 import { Err, Op } from '../../../common/protocol/constants.ts';
-import { isWriteAt } from '../../../common/protocol/traits.ts';
 import { wellFormedWrite } from '../../../core/state/state.ts';
 import { inspectMulti, multiLength, subtreeZnodes } from '../../../core/state/write-request.ts';
 import type { Caller } from '../caller.ts';
@@ -24,8 +23,7 @@ export function submitWrite(caller: Caller, reader: Reader, xid: number, opcode:
 /** A write that ZooKeeper lacks, or a multi with one of Keeper's. Without them, the replies are ZooKeeper's. */
 export function submitExtension(caller: Caller, reader: Reader, xid: number, opcode: number): void {
   const { state, limits } = caller.context;
-  if (!isWriteAt(opcode, state.level)) refuse(caller, xid, Err.unimplemented);
-  else if (!wellFormedWrite(opcode, reader)) refuse(caller, xid, Err.marshallingError);
+  if (!wellFormedWrite(opcode, reader)) refuse(caller, xid, Err.marshallingError);
   else if (opcode === Op.multi && !limits.keeperExtensions)
     submit(caller, reader, xid, opcode, 0, Err.marshallingError);
   else {

@@ -1,6 +1,6 @@
 import { bracketed } from '../../../common/base/format.ts';
 import { utf8Decode, utf8Encode } from '../../../common/base/utf8.ts';
-import { Err, Op, STAT_BYTES } from '../../../common/protocol/constants.ts';
+import { Err, STAT_BYTES } from '../../../common/protocol/constants.ts';
 import {
   encodeKeeperFlags,
   KEEPER_API_VERSION,
@@ -8,7 +8,6 @@ import {
   type KeeperFlagName,
   KeeperPath,
 } from '../../../common/protocol/keeper.ts';
-import { traitsOf } from '../../../common/protocol/traits.ts';
 import { CommandFlag } from '../../../core/state/command.ts';
 import type { Member } from '../../../core/state/membership.ts';
 import type { Caller } from '../caller.ts';
@@ -18,23 +17,12 @@ const DATA_LENGTH_AT = 52;
 const CONFIG_NODE = utf8Encode('/zookeeper/config');
 const PREFIX = utf8Encode('/keeper/');
 
-/** The flags that announce a write. */
-const WRITES: Partial<Record<KeeperFlagName, number>> = {
-  checkNotExists: Op.checkNotExists,
-  createIfNotExists: Op.createIfNotExists,
-  removeRecursive: Op.removeRecursive,
-  checkStat: Op.checkStat,
-  tryRemove: Op.tryRemove,
-};
-
-/** Whether the server offers a feature now. A write needs the ensemble's feature level. */
-export function hasFeature({ limits, state, replica }: Services, name: KeeperFlagName): boolean {
+/** Whether the server offers a feature now. */
+export function hasFeature({ limits, replica }: Services, name: KeeperFlagName): boolean {
   if (!limits.keeperExtensions) return false;
   // ClickHouse would apply one limit to all requests, but a multiRead may be larger than a write.
   if (name === 'maxRequestSize') return false;
-  if (name === 'createTtl') return (replica.flags & CommandFlag.extendedTypes) !== 0;
-  const opcode = WRITES[name];
-  return opcode === undefined || state.level >= (traitsOf(opcode)?.write?.level ?? 0);
+  return name !== 'createTtl' || (replica.flags & CommandFlag.extendedTypes) !== 0;
 }
 
 /** True if the path starts with `/keeper/`. Nearly every other path fails at its second byte. */

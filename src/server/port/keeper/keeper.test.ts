@@ -45,16 +45,11 @@ function createMany(zk, parent, count, data = '') {
 }
 
 describe('discovery', () => {
-  it('announces the writes only once the feature level has them', () => {
+  it('announces the writes', () => {
     const server = new TestServer();
     const zk = new Session(server);
-    // As under a leader of version 0.10.0 that holds the level.
-    const level = vi.spyOn(server.state, 'level', 'get').mockReturnValue(2);
     const flags = () => [...zk.call(Op.getData, get(KeeperPath.featureFlags)).body.data];
     const write = { type: Op.createIfNotExists, request: createRequest('/a') };
-    expect(flags()).toEqual([0b1100_0101, 0b1011_1100]);
-    expect(zk.call(write.type, write.request).err).toBe(Err.unimplemented);
-    level.mockRestore();
     expect(flags()).toEqual([0b1111_1111, 0b1111_1100]);
     expect(zk.call(write.type, write.request).body).toEqual({ path: '/a' });
   });

@@ -2,7 +2,7 @@ import { equalBytes } from '../../../common/base/bytes.ts';
 import { isWithin, parentPath } from '../../../common/base/path.ts';
 import { type Reader, unlessMalformed } from '../../../common/base/reader.ts';
 import { utf8Decode, utf8Encode } from '../../../common/base/utf8.ts';
-import { Err, Op, Perm } from '../../../common/protocol/constants.ts';
+import { Err, Perm } from '../../../common/protocol/constants.ts';
 import {
   decodePolicy,
   type PolicyStatus,
@@ -11,7 +11,6 @@ import {
   type SubtreeRules,
   USE_DETAILS,
 } from '../../../common/protocol/policy.ts';
-import { isWriteAt } from '../../../common/protocol/traits.ts';
 import type { EnsembleUse } from '../../../common/protocol/use.ts';
 import { Policy, type Tenant } from '../../../core/state/policy/policy.ts';
 import { findPath, protectorIn } from '../../../core/state/policy/subtrees.ts';
@@ -47,14 +46,13 @@ export function serveGetPolicy(caller: Caller, reader: Reader, xid: number): voi
 }
 
 function statusOf(context: ServerView): PolicyStatus {
-  const { policy, previousPolicy, tree, level } = context.state;
+  const { policy, previousPolicy, tree } = context.state;
   const encoded = previousPolicy?.encoded;
   return {
     version: policy?.version ?? 0,
     document: policy?.document ?? null,
     paths: (policy?.entries ?? []).map((path) => pathUsage(tree, path)),
     tenants: policy === null ? [] : currentUsage(policy, context),
-    level,
     ...(encoded !== undefined && { previous: encoded && decodePolicy(encoded) }),
   };
 }
@@ -68,9 +66,7 @@ function withAncestors(paths: Set<string>): Set<string> {
 export function serveCheckPolicy(caller: Caller, reader: Reader, xid: number): void {
   const { context, replies } = caller;
   const policy = readPolicy(reader);
-  const isOffered = isWriteAt(Op.setPolicy, context.state.level);
-  if (!isOffered || policy === null)
-    replies.header(xid, context.state.zxid, isOffered ? Err.badArguments : Err.unimplemented);
+  if (policy === null) replies.header(xid, context.state.zxid, Err.badArguments);
   else replyLater(caller, xid, context.pollPolicy(policy));
 }
 

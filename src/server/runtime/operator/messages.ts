@@ -62,7 +62,7 @@ export interface OperatorStatus {
 export interface QuorumRecoveryReport extends RecoveryPlan {
   /** Null without an archive, or if the other servers rule out a recovery. */
   readonly archive: ArchiveReport | null;
-  /** Absent if the other servers rule out a recovery, and up to 0.10.0. */
+  /** Absent if the other servers rule out a recovery. */
   readonly observers?: readonly LeadingObserver[];
   readonly fingerprint: string;
   /** Of the last transaction that this server has applied; the time is 0 if it has none. */

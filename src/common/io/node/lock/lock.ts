@@ -141,7 +141,7 @@ async function refuseLiveClaim(
 ): Promise<void> {
   const stats = await lstat(`${directory}/${name}`).catch(() => null);
   if (stats === null) return;
-  // Without sockets, version 0.10.0 adds a plain file to its lease. Only the lease is judged.
+  // Stored by 0.10.0: without sockets, it added a plain file to its lease. Only the lease counts.
   if (stats.isSocket() && (await isListening(directory, name))) throw locked(directory, `${pid}`);
   if (hasLease || !host.mayBeShared || boot === host.boot) return;
   // It may be from the host that exports the file system, which takes no lease.
