@@ -1,4 +1,4 @@
-import { parseEnsemble } from '../common/protocol/ensemble-text.ts';
+import { parseEnsembleText } from '../common/protocol/ensemble-text.ts';
 
 /** A server of the ensemble, with its client address. */
 export interface MemberServer {
@@ -14,8 +14,7 @@ const ANYWHERE = /^(0\.0\.0\.0|::)?$/;
 
 /** The members that have a port for this client, parsed from `/zookeeper/config`. */
 export function membersIn(text: string, usesTls = false): MemberServer[] {
-  const lines = text.split('\n').filter((line) => line.startsWith('server.'));
-  const parsed = parseEnsemble(lines.map(split));
+  const parsed = parseEnsembleText(text);
   if ('key' in parsed) return [];
   return parsed.servers.flatMap(({ id, role, addresses, ...line }) => {
     const client = (usesTls ? line.secureClient : undefined) ?? line.client;
@@ -24,11 +23,6 @@ export function membersIn(text: string, usesTls = false): MemberServer[] {
     const host = ANYWHERE.test(own) ? (addresses[0]?.host ?? '') : own;
     return host === '' ? [] : [{ id, role, host, port: client.port }];
   });
-}
-
-function split(line: string): readonly [string, string] {
-  const at = line.indexOf('=');
-  return [line.slice(0, at), line.slice(at + 1)];
 }
 
 /** A member's values, by the names of the columns. */

@@ -1,30 +1,24 @@
-import { TextDecoder } from 'node:util';
-import { NotUtf8Error } from '../../common/base/text-file.ts';
+import { decodeText } from '../../common/base/text-file.ts';
 import { InvocationError } from '../exit-code.ts';
 
-/** Yields the lines of a script as they arrive. */
+/**
+ * Yields the lines of a script as they arrive. Invalid bytes are an error, because their
+ * replacement characters would be stored in znodes.
+ */
 export async function* scriptLines(
   input: AsyncIterable<Buffer>,
-  lengthMax: number,
+  bytesMax: number,
 ): AsyncGenerator<string, void> {
-  const decoder = new TextDecoder('utf-8', { fatal: true });
-  let rest = '';
+  let rest = Buffer.alloc(0);
   for await (const chunk of input) {
-    const lines = (rest + decode(decoder, chunk)).split(/[\r\n]/);
-    rest = lines.pop() ?? '';
-    yield* lines;
-    if (rest.length > lengthMax) {
-      throw new InvocationError(`a line of the script exceeds ${lengthMax} characters`);
-    }
+    const bytes = Buffer.concat([rest, chunk]);
+    const end = Math.max(bytes.lastIndexOf('\n'), bytes.lastIndexOf('\r')) + 1;
+    yield* decodeText(bytes.subarray(0, end), 'the script')
+      .split(/[\r\n]/)
+      .slice(0, -1);
+    rest = bytes.subarray(end);
+    if (rest.length > bytesMax)
+      throw new InvocationError(`a line of the script exceeds ${bytesMax} bytes`);
   }
-  yield rest + decode(decoder);
-}
-
-/** Invalid bytes are an error, because their replacement characters would be stored in znodes. */
-function decode(decoder: TextDecoder, chunk?: Buffer): string {
-  try {
-    return decoder.decode(chunk, { stream: chunk !== undefined });
-  } catch {
-    throw new NotUtf8Error('the script');
-  }
+  yield decodeText(rest, 'the script');
 }

@@ -1,9 +1,8 @@
 import { attempt } from '../../common/base/attempt.ts';
 import { errorOf } from '../../common/base/error-of.ts';
 import { parseBoundedJson } from '../../common/base/json-size.ts';
-import { parseProperties } from '../../common/base/properties.ts';
 import type { Peer } from '../../common/io/network.ts';
-import { type EnsembleText, parseEnsemble } from '../../common/protocol/ensemble-text.ts';
+import { type EnsembleText, parseEnsembleText } from '../../common/protocol/ensemble-text.ts';
 import { lostDirectoryIn } from '../../server/admin/four-letter/lost-directory.ts';
 import type { ProbeResult } from '../../server/health/ensemble/facts.ts';
 import type { HealthReport } from '../../server/health/report.ts';
@@ -163,6 +162,6 @@ function memberWith(topByte: number, membership: string): number | undefined {
 }
 
 export function parseMembership(text = ''): EnsembleText | null {
-  const parsed = parseEnsemble(parseProperties(text).lines.map(({ key, value }) => [key, value]));
+  const parsed = parseEnsembleText(text);
   return 'key' in parsed || parsed.servers.length === 0 ? null : parsed;
 }

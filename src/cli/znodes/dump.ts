@@ -1,4 +1,5 @@
 import { errorOf } from '../../common/base/error-of.ts';
+import { bytesText } from '../../common/base/format.ts';
 import { removeUnfinishedFiles, replaceFile } from '../../common/io/node/files/replace-file.ts';
 import {
   chunksOf,
@@ -30,7 +31,7 @@ export function readDump(file: string, { stdin }: Run): Promise<Subtree> {
   const heapBytes = inputHeapBytes();
   const bytes = dumpBytesMax(heapBytes);
   const advice = bytes < DUMP_BYTES_MAX ? `; ${RAISE_HEAP}` : '';
-  const problem = `a dump is limited to ${Math.floor(bytes / 2 ** 20)} MiB${advice}`;
+  const problem = `a dump is limited to ${bytesText(bytes)}${advice}`;
   const limit = { bytes, problem, checkStart: refuseOtherKinds };
   return parseLargeInput(file, stdin, limit, (read) => parseDump(read, heapBytes));
 }

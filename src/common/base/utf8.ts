@@ -1,4 +1,8 @@
-/** UTF-8 without TextEncoder, so that pure folders need no platform type. */
+/**
+ * UTF-8 by hand. Most texts are short paths inside a larger buffer, which TextEncoder takes about
+ * twice as long to write, because it needs a view and a native call. TextDecoder is no faster for
+ * them, and replaces malformed bytes differently.
+ */
 
 /** Bytes that `text` takes in UTF-8; a lone surrogate takes three, as U+FFFD. */
 export function utf8Length(text: string): number {

@@ -55,6 +55,12 @@ export function parseEnsemble(
   return { servers, hierarchical };
 }
 
+/** Reads the data of /zookeeper/config, as `printEnsemble` and ZooKeeper write it. */
+export function parseEnsembleText(text: string): EnsembleText | EnsembleFault {
+  const lines = [...text.matchAll(/^([^=\n]+)=(.*)$/gm)];
+  return parseEnsemble(lines.map(([, key = '', value = '']) => [key, value]));
+}
+
 interface Parts {
   readonly lines: Map<number, ServerLine>;
   /** The group of each server. */

@@ -1,6 +1,6 @@
 import { DecodeError, type Reader } from '../../../common/base/reader.ts';
 import type { Writer } from '../../../common/base/writer.ts';
-import { type NamedServer, parseEnsemble } from '../../../common/protocol/ensemble-text.ts';
+import { type NamedServer, parseEnsembleText } from '../../../common/protocol/ensemble-text.ts';
 import { ID_BYTES } from '../../../core/state/membership.ts';
 import type { Topic } from '../peer-poll.ts';
 import { FrameType } from '../transport/frames.ts';
@@ -43,18 +43,9 @@ function encodeSummary(writer: Writer, summary: JoiningSummary): void {
 export function decodeJoining(reader: Reader): FoundEnsemble {
   const clusterId = reader.raw(ID_BYTES).slice();
   const creatorId = reader.i32();
-  const servers = serversIn(reader.ustring() ?? '');
-  return { clusterId, creatorId, servers, genesis: reader.buffer() };
-}
-
-function serversIn(membershipText: string): readonly NamedServer[] {
-  const entries = membershipText.split('\n').flatMap((line): [string, string][] => {
-    const at = line.indexOf('=');
-    return line.startsWith('version=') || at < 0 ? [] : [[line.slice(0, at), line.slice(at + 1)]];
-  });
-  const parsed = parseEnsemble(entries);
+  const parsed = parseEnsembleText(reader.ustring() ?? '');
   if ('key' in parsed) throw new DecodeError(`${parsed.key} ${parsed.message}`);
-  return parsed.servers;
+  return { clusterId, creatorId, servers: parsed.servers, genesis: reader.buffer() };
 }
 
 export const JOINING: Topic<FoundEnsemble> = { name: 'joining', decode: decodeJoining };

@@ -1,5 +1,6 @@
 /** The dry run of an export. It locks and changes nothing, so the server may be running. */
 
+import { bytesText } from '../../../common/base/format.ts';
 import type { State } from '../../../core/state/state.ts';
 import { replay } from '../../replica/replay.ts';
 import { refuseUnfinished } from '../../storage/directory/unfinished.ts';
@@ -13,9 +14,8 @@ import type { ExportOptions } from './export.ts';
 import { type ExportSurvey, refusePolicy, survey } from './export-survey.ts';
 import { findReplaceable } from './export-target.ts';
 
-const MIB = 1_048_576;
 /** Stays free for the server beside this process. */
-const SPARE_BYTES = 64 * MIB;
+const SPARE_BYTES = 67_108_864;
 /** A loaded tree needs its index and some unused space besides what its snapshot holds. */
 const MEMORY_PER_SNAPSHOT_BYTE = 1.25;
 
@@ -60,10 +60,9 @@ async function loadWithinMemory(
   const requireMemory = async (bytes: number): Promise<void> => {
     const free = await freeMemoryBytes();
     if (free >= bytes + SPARE_BYTES) return;
-    const needed = Math.ceil((bytes + SPARE_BYTES) / MIB);
     throw unusable(
       from.dataDir,
-      `a second copy of the tree needs at least ${needed} MiB more, but only ${Math.floor(free / MIB)} MiB of memory are free`,
+      `a second copy of the tree needs at least ${bytesText(bytes + SPARE_BYTES)} more, but only ${bytesText(free)} of memory are free`,
       'Run the dry run on a machine with more free memory, or while this server is stopped',
     );
   };

@@ -1,3 +1,4 @@
+import { bytesText } from '../../../common/base/format.ts';
 import { LOG_BODY_BYTES_MAX } from '../../../common/base/limits.ts';
 import { DecodeError, type Reader } from '../../../common/base/reader.ts';
 import { StorageError } from '../../storage/errors.ts';
@@ -14,7 +15,7 @@ export const END_OF_ENTRY = 0x42;
 export const OPEN_ACL_ID = -1;
 /** The largest znode, ACL or log entry that is read. */
 export const RECORD_BYTES_MAX: number = LOG_BODY_BYTES_MAX;
-export const RECORD_LIMIT_TEXT: string = `the limit of ${RECORD_BYTES_MAX / 2 ** 20} MiB`;
+export const RECORD_LIMIT_TEXT: string = `the limit of ${bytesText(RECORD_BYTES_MAX)}`;
 export const ZXIDS_PER_EPOCH = 4_294_967_296;
 /** Quoll has 2^21 epochs; this leaves room for about 100,000 elections. */
 export const EPOCH_MAX = 2_000_000;

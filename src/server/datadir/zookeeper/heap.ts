@@ -1,3 +1,4 @@
+import { bytesText } from '../../../common/base/format.ts';
 import { memoryBudget, type ProcessMemory } from '../../../common/base/memory-budget.ts';
 import { unusable } from '../unusable.ts';
 
@@ -16,7 +17,7 @@ export class HeapLimit {
     if (bytes <= this.bytesMax) return;
     throw unusable(
       file,
-      `sessions, ACLs or one transaction need more than ${Math.floor(this.bytesMax / 2 ** 20)} MiB of heap`,
+      `sessions, ACLs or one transaction need more than ${bytesText(this.bytesMax)} of heap`,
       'Raise it with NODE_OPTIONS=--max-old-space-size=MIB',
     );
   }

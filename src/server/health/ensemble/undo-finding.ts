@@ -2,6 +2,7 @@ import { UNDO_BYTES_SETTING_MAX } from '../../../common/base/undo-limit.ts';
 import type { UndoHistoryShortfall } from '../../storage/undo/undo-shortfall-monitor.ts';
 import { finding, type HealthFinding } from './finding.ts';
 
+/** The sizes are whole GiB for the operator to set, so they must not be rounded to TiB. */
 const GIB = 1_073_741_824;
 
 /** The note about a server whose history for `quoll undo` has been cut below a day. */

@@ -1,4 +1,5 @@
 import type { Finding } from '../../../common/base/finding.ts';
+import { bytesText } from '../../../common/base/format.ts';
 import type { Disk } from '../../../common/io/disk.ts';
 import { isVoter } from '../../../common/protocol/ensemble-text.ts';
 import type { ServerConfig } from '../../config/server-config.ts';
@@ -12,7 +13,6 @@ import type { StorageError } from '../../storage/errors.ts';
 import { listIfThere } from '../../storage/files.ts';
 import type { Platform } from '../io.ts';
 
-const MIB = 1_048_576;
 const NEARLY_FULL = 0.8;
 
 /** Such a job keeps succeeding after a take-over, so nothing else would show that it is useless. */
@@ -73,10 +73,10 @@ export async function inspect(
   const { files } = await findZooKeeperData(disk, config);
   for (const what of ignoredZooKeeperFiles(files))
     warn(what, 'If "quoll log" on its directory shows that it is outdated, move it away');
-  const size = `${Math.ceil(status.bytesUsed / MIB)} MiB`;
+  const size = bytesText(status.bytesUsed);
   const { freeBytes } = await disk.space(config.dataDir);
   if (freeBytes < status.bytesUsed) {
-    const what = `the first snapshot needs up to ${size}, but dataDir has ${Math.floor(freeBytes / MIB)} MiB free`;
+    const what = `the first snapshot needs up to ${size}, but dataDir has ${bytesText(freeBytes)} free`;
     findings.push({ severity: 'error', what, advice: 'Free disk space' });
   }
   if (status.bytesUsed > config.maxTreeBytes * NEARLY_FULL) {

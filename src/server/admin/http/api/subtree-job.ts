@@ -1,5 +1,6 @@
 import { setMaxListeners } from 'node:events';
 import { RESPONSE_ALREADY_SENT } from '@hono/node-server/utils/response';
+import { bytesText } from '../../../../common/base/format.ts';
 import type { Reader } from '../../../../common/base/reader.ts';
 import { utf8Encode } from '../../../../common/base/utf8.ts';
 import { Writer } from '../../../../common/base/writer.ts';
@@ -168,7 +169,7 @@ export function runWriting<T>(
 }
 
 export function tooLarge(what: string): SubtreeError {
-  const limits = `${JOB_ZNODES_MAX} znodes and ${JOB_BYTES_MAX / 2 ** 20} MiB`;
+  const limits = `${JOB_ZNODES_MAX} znodes and ${bytesText(JOB_BYTES_MAX)}`;
   return new SubtreeError(
     'tooLarge',
     `${what} exceeds the HTTP limit of ${limits}; use the quoll command`,
