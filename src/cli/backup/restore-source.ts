@@ -1,4 +1,4 @@
-import { createReadStream, createWriteStream, statSync } from 'node:fs';
+import { createReadStream, createWriteStream, mkdtempSync, rmSync, statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import type { Readable } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
@@ -26,10 +26,10 @@ import { kindOfFile } from '../data-files/file-kind.ts';
 import { offlineIo, offlineTreeBytes } from '../data-files/offline.ts';
 import { InvocationError } from '../exit-code.ts';
 import { withProgress } from '../progress.ts';
+import { withCleanup } from '../signals.ts';
 import { printWarning, type Terminal } from '../terminal.ts';
 import { type ArchiveArguments, isArchiveSource, withArchive } from './archive-source.ts';
 import { chooseHistories, type HistoryArguments } from './history-choice.ts';
-import { withTemporaryDirectory } from './temporary-directory.ts';
 
 export interface SourceArguments extends ArchiveArguments, HistoryArguments {
   readonly above?: number;
@@ -195,4 +195,14 @@ function openPipe(source: string): Readable {
   }
   if (statSync(source).isFIFO()) return createReadStream(source);
   throw new InvocationError(`${source} is not a file, a pipe or a directory`);
+}
+
+/** Runs `use` with a private directory, and removes it even if a signal ends the process. */
+async function withTemporaryDirectory<T>(
+  prefix: string,
+  use: (directory: string) => Promise<T>,
+): Promise<T> {
+  const directory = mkdtempSync(prefix);
+  const remove = (): void => rmSync(directory, { recursive: true, force: true });
+  return withCleanup(remove, () => use(directory).finally(remove));
 }

@@ -6,7 +6,7 @@ import { escapePath } from '../../common/base/platform.test-helper.ts';
 import { connect } from '../../entry/client.ts';
 import { startEnsemble, startServer } from '../../entry/testing.ts';
 import { createCertificates } from '../configuration/certs.ts';
-import { complete } from '../shell/completion.ts';
+import { complete } from '../shell/interactive.ts';
 import { runWithStdio } from '../stdio.test-helper.ts';
 import { Kept } from '../terminal.test-helper.ts';
 

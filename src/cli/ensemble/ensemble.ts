@@ -1,4 +1,6 @@
+import { attempt } from '../../common/base/attempt.ts';
 import { commandText } from '../../common/base/command-text.ts';
+import { printable } from '../../common/base/printable.ts';
 import { CA_DAYS, createCertificates } from '../configuration/certs.ts';
 import { ExitCode } from '../exit-code.ts';
 import { reportingPartialEffect } from '../partial-effect.ts';
@@ -10,7 +12,13 @@ import {
   type LocalServer,
   layOut,
 } from './ensemble-files.ts';
-import { readableLine } from './ensemble-log.ts';
+
+/** Turns the servers' JSON log records into lines for a terminal. */
+
+const LABELS: Readonly<Record<string, readonly [label: string, colour: Colour]>> = {
+  warn: ['warning', 'yellow'],
+  error: ['error', 'red'],
+};
 
 /** A server in a process of its own. */
 export interface ChildServer {
@@ -176,4 +184,17 @@ class LocalEnsembleRunner {
     this.isStopping = true;
     for (const child of this.running.values()) child.stop();
   }
+}
+
+/** Null for a record below a warning, unless `isVerbose`. Any other line is returned as it is. */
+function readableLine(line: string, isVerbose: boolean, colours: boolean): string | null {
+  const record: Record<string, unknown> = Object(attempt(() => JSON.parse(line)));
+  const { level, msg, time: _, ...fields } = record;
+  if (typeof level !== 'string' || typeof msg !== 'string') return line;
+  if (!(level in LABELS || isVerbose)) return null;
+  const [label, colour] = LABELS[level] ?? [level, 'dim'];
+  const details = Object.entries(fields).map(
+    ([key, value]) => ` ${key}=${typeof value === 'string' ? value : JSON.stringify(value)}`,
+  );
+  return `${paint(colours, colour, label)}: ${printable(msg + details.join(''))}`;
 }

@@ -6,7 +6,11 @@ import { isDetached, type Terminal } from '../terminal.ts';
 import { dumpOnSigquit } from './diagnostic-dump.ts';
 import { createLogger } from './logging.ts';
 import type { ServeHost } from './serve.ts';
-import { loadTerminate, type Terminate } from './windows-exit.ts';
+
+/** The handle by which a process refers to itself. */
+const CURRENT_PROCESS = -1;
+
+export type Terminate = (code: number) => void;
 
 type Execve = (file: string, args: string[], env: object) => never;
 
@@ -74,4 +78,11 @@ export function processHost(terminal: Terminal): ServeHost {
     onUncaught: (callback) => void process.on('uncaughtException', callback),
     exit: (code) => exit(code, isResolving()),
   };
+}
+
+/** Ends this process without waiting for its threads. A signal would always give exit code 1. */
+async function loadTerminate(): Promise<Terminate> {
+  const kernel = (await import('koffi')).default.load('kernel32.dll');
+  const terminate = kernel.func('int __stdcall TerminateProcess(intptr_t, uint32_t)');
+  return (code) => void terminate(CURRENT_PROCESS, code);
 }

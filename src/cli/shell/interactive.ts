@@ -1,11 +1,17 @@
 import { type AsyncCompleter, clearScreenDown, createInterface, moveCursor } from 'node:readline';
 import type { ReadStream } from 'node:tty';
+import type { Client } from '../../client/client.ts';
+import { printable } from '../../common/base/printable.ts';
 import { isUndecoded } from '../../common/base/text-file.ts';
 import { raise } from '../signals.ts';
 import type { Stdio } from '../stdio.ts';
-import { complete } from './completion.ts';
 import { HISTORY_LINES_MAX, loadHistory, saveHistory } from './history-file.ts';
 import type { Shell } from './shell.ts';
+import { COMMAND_NAMES } from './shell.ts';
+
+/** The terminal takes no input during a completion. */
+const LIMITS = { timeoutMs: 2_000 };
+const CANDIDATES_MAX = 200;
 
 const NOT_UTF8 =
   'The line is not UTF-8, or has the replacement character U+FFFD. Set the terminal to UTF-8, or store other bytes with "quoll set --file".';
@@ -72,4 +78,27 @@ export async function runInteractive(shell: Shell, { stdin, stdout }: Stdio): Pr
   }
   editor.close();
   if (!shell.hasQuit) stdout.write('\n');
+}
+
+/** The candidates for the end of `line`, and the text that they replace. */
+export async function complete(zk: Client | null, line: string): Promise<[string[], string]> {
+  const word = line.trimStart();
+  if (!/\s/.test(word)) {
+    return [COMMAND_NAMES.filter((name) => name.startsWith(word)).map((name) => `${name} `), word];
+  }
+  const match = /\s(["'])(\/[^"']*)$/.exec(line) ?? /\s()(\/\S*)$/.exec(line);
+  if (match === null || zk === null) return [[], ''];
+  const [, quote = '', path = ''] = match;
+  const parent = path.slice(0, path.lastIndexOf('/'));
+  const prefix = path.slice(parent.length + 1);
+  const children = await zk.getChildren(parent || '/', LIMITS).catch(() => []);
+  const names = children
+    .filter((name) => name.startsWith(prefix) && printable(name) === name)
+    // Without quotes, `deleteall /a b` would delete /a.
+    .filter((name) => (quote === '' ? !name.includes(' ') : !name.includes(quote)))
+    .sort();
+  if (names.length === 1) return [[`${names[0]}${quote}`], prefix];
+  // The first and last names determine the common prefix, which readline inserts.
+  names.splice(CANDIDATES_MAX - 1, names.length - CANDIDATES_MAX);
+  return [names, prefix];
 }

@@ -1,6 +1,6 @@
 import { commandText } from '../../common/base/command-text.ts';
 import { printable } from '../../common/base/printable.ts';
-import type { HealthFinding } from '../../server/health/ensemble/finding.ts';
+import type { HealthFinding } from '../../server/health/ensemble/findings.ts';
 import { paint } from '../terminal.ts';
 
 const COLOURS = { error: 'red', warning: 'yellow', note: 'cyan' } as const;

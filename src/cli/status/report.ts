@@ -2,7 +2,7 @@ import { addressText, bytesText } from '../../common/base/format.ts';
 import { printable } from '../../common/base/printable.ts';
 import { type Assessment, assess } from '../../server/health/ensemble/assess.ts';
 import { type EnsemblePoll, shortVersion } from '../../server/health/ensemble/facts.ts';
-import { missingReportsText } from '../../server/health/ensemble/missing-reports.ts';
+import { missingReportsText } from '../../server/health/ensemble/reachability.ts';
 import { columns, paint } from '../terminal.ts';
 import { findingsText } from './findings-text.ts';
 

@@ -1,8 +1,12 @@
 import { expect, it } from 'vitest';
 import { SimClock } from '../../common/io/memory/clock.ts';
 import { HEALTHY, serviceState } from '../health/service-state.ts';
-import { divergentData, frequentElections, lowDescriptors } from './alert-conditions.ts';
-import { certificateExpiry } from './certificate-expiry.ts';
+import {
+  certificateExpiry,
+  divergentData,
+  frequentElections,
+  lowDescriptors,
+} from './alert-conditions.ts';
 
 const MIB = 2 ** 20;
 const DAY_MS = 86_400_000;

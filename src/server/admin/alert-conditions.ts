@@ -5,6 +5,9 @@ import { ALERT_THRESHOLDS } from '../health/alert-thresholds.ts';
 import type { Condition, ConditionSource } from '../health/service-state.ts';
 import type { ProcessStatus } from './process-status.ts';
 
+/** The alert QuollCertificateExpiring fires this early, even for a short-lived certificate. */
+const ALERT_BEFORE_MS = ALERT_THRESHOLDS.certificateDays * 86_400_000;
+const SERVICES = ['client', 'quorum'] as const;
 const ELECTIONS_MAX = ALERT_THRESHOLDS.elections;
 const ELECTIONS_WINDOW_MS = ALERT_THRESHOLDS.electionsWindowMinutes * 60_000;
 
@@ -46,4 +49,16 @@ export function divergentData(status: ProcessStatus): Condition[] {
     conditions.push({ code: 'conflicting-peer', servers });
   if (status.lineage.setAside.length) conditions.push({ code: 'data-set-aside' });
   return conditions;
+}
+
+/** Open connections survive the expiry, so nothing else shows that new ones fail. */
+export function certificateExpiry(status: ProcessStatus, nowMs: number): Condition[] {
+  return SERVICES.flatMap((service): Condition[] => {
+    const tls = status.tls(service);
+    if (tls === null || nowMs < Math.min(tls.renewalDueAtMs, tls.expiresAtMs - ALERT_BEFORE_MS))
+      return [];
+    if (nowMs > tls.expiresAtMs) return [{ code: 'certificate-expired', detail: `${service} TLS` }];
+    const date = new Date(tls.expiresAtMs).toISOString().replace('.000', '');
+    return [{ code: 'certificate-expiring', detail: `${service} TLS, at ${date}` }];
+  });
 }

@@ -5,8 +5,8 @@ import { LIMITS } from '../health/limits.ts';
 import { ServiceStateLogger } from '../health/service-log.ts';
 import { HEALTHY, serviceState } from '../health/service-state.ts';
 import { TestServer } from '../port/test-server.test-helper.ts';
-import { oldestOfBusiestAddress } from './http/busiest-address.ts';
 import { ConcurrencyLimit } from './http/concurrency-limit.ts';
+import { oldestOfBusiestAddress } from './http/ports.ts';
 import { clientPortUsage, type LimitUsage, LimitUsageMonitor } from './limit-usage.ts';
 
 it('a limit is reported and logged before it is reached, and for a minute after a refusal', () => {

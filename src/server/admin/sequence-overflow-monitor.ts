@@ -1,9 +1,13 @@
-import { SEQUENCE_MAX, SEQUENCE_WARNING } from '../../common/base/sequence-limit.ts';
 import { utf8Encode } from '../../common/base/utf8.ts';
 import type { Logger } from '../../common/io/logger.ts';
 import type { Row } from '../../core/state/tree/layout.ts';
 import type { Tree } from '../../core/state/tree/tree.ts';
 import type { Condition } from '../health/service-state.ts';
+
+/** The last number that a parent can give to a sequential child. */
+const SEQUENCE_MAX: number = 2 ** 31 - 1;
+/** Leaves six days at 1,000 creates a second. */
+const SEQUENCE_WARNING: number = 0.75 * 2 ** 31;
 
 /** A millisecond or two of work. */
 const ROWS_PER_STEP = 131_072;

@@ -3,7 +3,7 @@ import { SimClock } from '../../common/io/memory/clock.ts';
 import { SimDisk } from '../../common/io/memory/disk.ts';
 import { NodeSecrets } from '../../common/io/node/crypto/secrets.ts';
 import { STANDALONE_CONFIGURATION, STANDALONE_SERVER_ID } from '../cluster/voters.ts';
-import { openingBody } from '../replica/opening.ts';
+import { openingBody } from '../replica/pipeline/proposer.ts';
 import { append, recover as reopen, storageOptions } from '../storage/storage.test-helper.ts';
 import { openStorage } from '../storage/storage.ts';
 import { recover } from './recover.ts';

@@ -10,7 +10,6 @@ import type { Paxos } from '../../core/paxos/paxos.ts';
 import type { Membership } from '../../core/state/membership.ts';
 import type { State } from '../../core/state/state.ts';
 import { ConsensusTimer } from './consensus-timer.ts';
-import { CorruptMemoryError } from './corrupt-memory-error.ts';
 import { DigestCheck } from './digests/digest-check.ts';
 import { DigestHistory } from './digests/digest-history.ts';
 import { type Expiring, LeaderDuties } from './leader-duties.ts';
@@ -629,5 +628,17 @@ export class Replica {
     const task = this.onIdle;
     this.onIdle = null;
     task();
+  }
+}
+
+/** A restart cures it: the log on disk has the intact entry, or one that fails its checksum. */
+export class CorruptMemoryError extends Error {
+  override readonly name = 'CorruptMemoryError';
+
+  constructor(slot: number) {
+    super(
+      `a log entry is corrupt in this server's memory (slot ${slot}). ` +
+        "It is safe to start the server again. Test the machine's memory.",
+    );
   }
 }

@@ -1,5 +1,9 @@
-import { divergentData, frequentElections, lowDescriptors } from '../admin/alert-conditions.ts';
-import { certificateExpiry } from '../admin/certificate-expiry.ts';
+import {
+  certificateExpiry,
+  divergentData,
+  frequentElections,
+  lowDescriptors,
+} from '../admin/alert-conditions.ts';
 import { ioSaturation } from '../admin/io-saturation.ts';
 import { LimitUsageMonitor } from '../admin/limit-usage.ts';
 import { hasHardQuota } from '../admin/metrics/quotas.ts';

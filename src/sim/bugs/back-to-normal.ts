@@ -35,7 +35,7 @@ export const BACK_TO_NORMAL_BUGS: readonly PlantedBug[] = [
     breaks: 'a leader hands over only to a better server',
     edits: [
       edit(
-        'server/cluster/leadership/disk-space.ts',
+        'server/cluster/leadership/candidacy.ts',
         'keepsUp && candidacyOf(id).isHealthy',
         'keepsUp',
       ),

@@ -1,8 +1,7 @@
 import { longText } from '../../../common/base/format.ts';
 import type { WordResponse } from '../../port/accept/handshake.ts';
 import type { Connection } from '../../port/connection.ts';
-import { javaAddressText, zxidHex } from './format.ts';
-import { operationTag } from './last-operation.ts';
+import { javaAddressText, operationTag, zxidHex } from './format.ts';
 import { ResponseLines } from './response-lines.ts';
 
 /**

@@ -1,3 +1,5 @@
+import { traitsOf } from '../../../common/protocol/traits.ts';
+
 /** The inverse of `longText`. */
 export function parseSessionId(text: string): { high: number; low: number } {
   const id = BigInt(text);
@@ -30,4 +32,9 @@ export function dateText(wallMs: number): string {
   const dayOfMonth = date.toISOString().slice(8, 10);
   const time = date.toISOString().slice(11, 19);
   return `${day} ${month} ${dayOfMonth} ${time} UTC ${date.getUTCFullYear()}`;
+}
+
+/** What `cons` calls the last operation of a connection. */
+export function operationTag(opcode: number): string {
+  return traitsOf(opcode)?.tag ?? 'NA';
 }

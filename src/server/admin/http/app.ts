@@ -1,6 +1,8 @@
+import { readFile } from 'node:fs/promises';
 import type { ServerResponse } from 'node:http';
 import type { HttpBindings } from '@hono/node-server';
 import { Hono } from 'hono';
+import { getMimeType } from 'hono/utils/mime';
 import { STANDALONE, unknownVerdict } from '../../health/ensemble/safe-to-stop.ts';
 import { accessOf } from '../../security/access.ts';
 import { openApiDocument } from './api/openapi.ts';
@@ -9,13 +11,15 @@ import { retryLater, WATCH_ROUTE } from './api/watch.ts';
 import { type AdminPort, HttpCall, READ_ONLY_HEADER } from './call.ts';
 import { listCommands, runCommand } from './commands/dispatch.ts';
 import { createCommands } from './commands/table.ts';
-import { consoleFile } from './console-files.ts';
 import { asHttpError, HttpError, notServing } from './errors.ts';
 import { checkHost, checkOrigin } from './guards.ts';
 import type { HttpHost } from './host.ts';
 import { metricsResponse, TEXT_FORMAT } from './prometheus.ts';
 import { send, sendJson } from './send.ts';
 import type { HttpSocket } from './socket.ts';
+
+const POLICY =
+  "default-src 'self'; img-src 'self' data:; base-uri 'none'; form-action 'none'; frame-ancestors 'none'";
 
 export type App = Hono<{ Bindings: HttpBindings }>;
 
@@ -165,4 +169,18 @@ function rejectOtherMethods(app: App): App {
 function respond(outgoing: ServerResponse, error: HttpError): Response {
   (outgoing.req.socket as unknown as HttpSocket).noteError(error);
   return sendJson(outgoing, error, error.status);
+}
+
+/** One file of the built console. */
+async function consoleFile(
+  outgoing: ServerResponse,
+  pathOf: (name: string) => string,
+  name: string,
+): Promise<Response> {
+  const isPlain = /^\w[\w.-]*$/.test(name);
+  const bytes = isPlain ? await readFile(pathOf(name)).catch(() => null) : null;
+  if (bytes === null) throw new HttpError(404, 'notFound', 'no such console file');
+  const type = getMimeType(name) ?? 'application/octet-stream';
+  outgoing.setHeader('content-security-policy', POLICY);
+  return send(outgoing, type, bytes);
 }

@@ -11,7 +11,6 @@ import { TlsContext, type TlsIo } from '../../security/tls/tls-context.ts';
 import { TlsService } from '../../security/tls/tls-service.ts';
 import { emitMetrics } from '../metrics/series.ts';
 import type { ProcessStatus } from '../process-status.ts';
-import { oldestOfBusiestAddress } from './busiest-address.ts';
 import type { HttpBundle, HttpConnection, HttpControl, HttpService, PortName } from './host.ts';
 import { JmxExporter } from './jmx/exporter.ts';
 
@@ -194,4 +193,16 @@ export class HttpPorts implements HttpControl {
       return null;
     }
   }
+}
+
+/** The oldest connection of the address with the most, so that a leak closes only its own. */
+export function oldestOfBusiestAddress<T extends { readonly remoteAddress: string }>(
+  oldestFirst: Iterable<T>,
+): T | undefined {
+  const byAddress = new Map<string, { oldest: T; count: number }>();
+  for (const item of oldestFirst) {
+    const { oldest = item, count = 0 } = byAddress.get(item.remoteAddress) ?? {};
+    byAddress.set(item.remoteAddress, { oldest, count: count + 1 });
+  }
+  return [...byAddress.values()].sort((a, b) => b.count - a.count)[0]?.oldest;
 }

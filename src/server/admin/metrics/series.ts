@@ -1,18 +1,15 @@
+import { type NamespaceTraffic, OTHER_NAMESPACES } from '../../../common/base/namespace-traffic.ts';
 import { Histogram } from '../../../common/base/summary.ts';
 import { Event } from '../../../common/protocol/constants.ts';
 import { LEVEL_SUPPORTED } from '../../../core/state/ensemble.ts';
 import type { ServerContext } from '../../port/context.ts';
 import type { ProcessStatus } from '../process-status.ts';
-import { emitArchive } from './archive.ts';
-import { emitEnsemble } from './ensemble.ts';
+import { emitEnsemble, emitGossip } from './ensemble.ts';
 import { ephemeralsCount, nodeCount, outstandingRequests } from './figures.ts';
-import { emitGossip } from './gossip.ts';
-import { emitOperations } from './operations.ts';
 import { emitPolicy } from './policy.ts';
 import { emitQuotas } from './quotas.ts';
 import { emitLimits, emitService } from './service.ts';
 import type { MetricsSink } from './sink.ts';
-import { emitTls } from './tls.ts';
 
 /**
  * Emits every metric of a server, under ZooKeeper's name where there is one. A ZooKeeper metric for
@@ -174,4 +171,55 @@ function emitOwn(status: ProcessStatus, context: ServerContext, sink: MetricsSin
   sink.gauge('quoll_zookeeper_log_grown', status.lateWrites.isDetected ? 1 : 0);
   sink.counter('quoll_requests_refused_no_space', counters.requestsRefusedNoSpace);
   sink.summary('quoll_batch_bytes', replica.stats.batchBytes);
+}
+
+function emitArchive({ archive }: ProcessStatus, sink: MetricsSink): void {
+  if (archive === null) return;
+  sink.fraction('quoll_archive_lag_seconds', archive.lagMs / 1_000);
+  sink.gauge('quoll_archive_behind', archive.isBehind ? 1 : 0);
+  sink.gauge('quoll_archive_uploader', archive.isUploader ? 1 : 0);
+  sink.gauge('quoll_archive_undeleted_objects', archive.undeleted);
+  sink.fraction('quoll_archive_retention_overdue_seconds', archive.overdueMs / 1_000);
+  sink.counter('quoll_archive_uploads', archive.uploads);
+  sink.counter('quoll_archive_uploaded_bytes', archive.uploadedBytes);
+  sink.counter('quoll_archive_failures', archive.failures);
+}
+
+function emitTls(status: ProcessStatus, sink: MetricsSink): void {
+  // ZooKeeper has these two without TLS as well.
+  const client = status.tls('client');
+  sink.counter('unsuccessful_handshake', client?.handshakesFailed ?? 0);
+  sink.counter('tls_handshake_exceeded', client?.handshakesExceeded ?? 0);
+  for (const service of ['client', 'quorum'] as const) {
+    const tls = status.tls(service);
+    if (tls === null) continue;
+    const prefix = `quoll_${service}_tls`;
+    sink.gauge(`${prefix}_expiry_timestamp_seconds`, tls.expiresAtMs / 1_000);
+    sink.counter(`${prefix}_reload_failures`, tls.reloadFailures);
+    if (service === 'client')
+      sink.counter('quoll_tls_handshakes_abandoned', tls.handshakesAbandoned);
+    else sink.counter(`${prefix}_handshake_failures`, tls.handshakesFailed);
+  }
+}
+
+/** What clients do, by operation and by top-level znode. */
+function emitOperations({ counters, replica }: ServerContext, sink: MetricsSink): void {
+  let total = 0;
+  for (const [name, count] of counters.operations.entries()) {
+    sink.counter(`op_count_${name}`, count);
+    total += count;
+  }
+  sink.counter('op_count_total', total);
+  const { stats } = replica;
+  sink.counter('ttl_node_created_count', stats.ttlZnodesCreated);
+  sink.counter('ttl_node_deleted_count', stats.ttlZnodesDeleted);
+  emitTraffic('read_per_namespace', counters.readTraffic, sink);
+  emitTraffic('write_per_namespace', stats.writeTraffic, sink);
+}
+
+function emitTraffic(series: string, traffic: NamespaceTraffic, sink: MetricsSink): void {
+  for (const [name, bytes] of traffic.entries()) {
+    const isHidden = name !== OTHER_NAMESPACES && sink.hidesPath?.(`/${name}`);
+    if (!isHidden) sink.keyedSummary(series, name, bytes);
+  }
 }

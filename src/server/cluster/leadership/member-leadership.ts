@@ -7,9 +7,14 @@ import type { Replica } from '../../replica/replica.ts';
 import type { Storage } from '../../storage/storage.ts';
 import type { PeerEndpoint } from '../transport/listener.ts';
 import type { PeerConnections } from '../transport/peers.ts';
-import { type Candidacy, defaultPriority } from './candidacy.ts';
-import type { VoterDisks } from './disk-space.ts';
-import { isQuorumFull, type Space, successorWithSpace } from './disk-space.ts';
+import type { VoterDisks } from './candidacy.ts';
+import {
+  type Candidacy,
+  defaultPriority,
+  isQuorumFull,
+  type Space,
+  successorWithSpace,
+} from './candidacy.ts';
 import { LeaderPlacement } from './placement.ts';
 import { LeaderTransfer } from './transfer.ts';
 

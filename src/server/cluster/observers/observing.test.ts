@@ -4,7 +4,7 @@ import { Writer } from '../../../common/base/writer.ts';
 import { CommandHeader, CommandKind } from '../../../core/state/command.ts';
 import { Identities } from '../../../core/state/identities.ts';
 import { CLUSTER, TestObserver, TestWorld, testEntry } from './observing.test-helper.ts';
-import { betterVoters } from './voter-choice.ts';
+import { betterVoters } from './path-survey.ts';
 
 const BALLOT = { round: 3, replica: 1 };
 

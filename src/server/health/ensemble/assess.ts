@@ -1,7 +1,7 @@
 import { codesWhere } from '../reasons.ts';
 import { ensembleFindings, observerFindings } from './ensemble-findings.ts';
 import { type EnsemblePoll, mixOf, type PolledMember, REJECTED } from './facts.ts';
-import { finding, type HealthFinding } from './finding.ts';
+import { finding, type HealthFinding } from './findings.ts';
 import { excessiveLag } from './lag-limits.ts';
 import { type MemberFinding, memberFindings } from './member-findings.ts';
 import { outageOf } from './outage.ts';

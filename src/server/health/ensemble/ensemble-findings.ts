@@ -8,7 +8,7 @@ import {
   REJECTED,
   shortVersion,
 } from './facts.ts';
-import { finding, type HealthFinding, isReplicated, reasonFinding } from './finding.ts';
+import { finding, type HealthFinding, isReplicated, reasonFinding } from './findings.ts';
 import { nameOf } from './member-findings.ts';
 
 /** What only a comparison of the servers shows, and the reasons that all of them share. */

@@ -1,12 +1,16 @@
 import { addressText } from '../../../common/base/format.ts';
+import { UNDO_BYTES_SETTING_MAX } from '../../../common/base/undo-limit.ts';
+import type { UndoHistoryShortfall } from '../../storage/undo/undo-shortfall-monitor.ts';
 import { codesWhere } from '../reasons.ts';
 import type { Reason } from '../service-state.ts';
 import { hasAny, isActive, type PolledMember, REJECTED } from './facts.ts';
-import { finding, type HealthFinding, isReplicated, reasonFinding } from './finding.ts';
+import { finding, type HealthFinding, isReplicated, reasonFinding } from './findings.ts';
 import { excessiveLag } from './lag-limits.ts';
 import { withLikelyCause } from './likely-cause.ts';
 import type { MemberReachability, Reachability } from './reachability.ts';
-import { shortHistoryFinding } from './undo-finding.ts';
+
+/** The sizes are whole GiB for the operator to set, so they must not be rounded to TiB. */
+const GIB = 1_073_741_824;
 
 export interface MemberFinding extends HealthFinding {
   /** A server of another ensemble has reported it. */
@@ -111,4 +115,27 @@ function followsWithoutVote({ id }: PolledMember, members: readonly PolledMember
   return reasons
     .filter(({ code }) => code === 'voter-without-vote' || code === 'voter-unreachable')
     .some(({ servers = [] }) => servers.some((one) => one === id));
+}
+
+/** The note about a server whose history for `quoll undo` has been cut below a day. */
+export function shortHistoryFinding(name: string, shortfall: UndoHistoryShortfall): HealthFinding {
+  const { cause, undoBytes, volumeBytes, snapshotVolumeBytes } = shortfall;
+  const isDefault = cause === 'default-size';
+  const why = isDefault ? 'the default size is too small' : 'its disk is too full or has a quota';
+  const volumes =
+    snapshotVolumeBytes === undefined
+      ? `a volume of ${volumeBytes / GIB} GiB`
+      : `volumes of ${volumeBytes / GIB} GiB for dataLogDir and ${snapshotVolumeBytes / GIB} GiB for dataDir`;
+  const isTooLarge = undoBytes > UNDO_BYTES_SETTING_MAX;
+  const needs = isTooLarge
+    ? `${undoBytes / GIB} GiB, which is more than quoll.undoBytes allows`
+    : `quoll.undoBytes=${undoBytes / GIB}g and ${volumes}`;
+  const note = finding(
+    'short-history',
+    `${name} keeps less than a day of history for undo, because ${why}; at the recent write rate, a day needs ${needs}`,
+  );
+  if (!isTooLarge) return note;
+  const advice =
+    'If this rate lasts, undo from an archive (quoll.archive.url). To accept a shorter history, set quoll.undoBytes to a size that fits.';
+  return { ...note, advice };
 }

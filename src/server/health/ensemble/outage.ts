@@ -7,11 +7,11 @@ import {
   isActive,
   type PolledMember,
   REJECTED,
+  rejectionsOfQuorum,
 } from './facts.ts';
-import { finding, type HealthFinding } from './finding.ts';
+import { finding, type HealthFinding } from './findings.ts';
 import { type MemberReachability, memberIdsOf } from './reachability.ts';
 import { lateRollbackAdvice, withRecovery } from './recovery-advice.ts';
-import { rejectionsOfQuorum } from './rejections.ts';
 
 const SEE_BELOW = 'See the findings below.';
 const START_FIRST = 'Start all voters, and go on only if they elect no leader. ';

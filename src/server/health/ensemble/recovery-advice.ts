@@ -3,8 +3,13 @@ import { Quorums } from '../../../core/paxos/quorum.ts';
 import { COMPARE_COPIES, MOVE_AWAY } from '../../storage/advice.ts';
 import { RUN_STATUS } from '../reasons/elections.ts';
 import { codesWhere } from '../reasons.ts';
-import { type EnsemblePoll, hasAny, isActive, type PolledMember } from './facts.ts';
-import { rejectionsOfQuorum } from './rejections.ts';
+import {
+  type EnsemblePoll,
+  hasAny,
+  isActive,
+  type PolledMember,
+  rejectionsOfQuorum,
+} from './facts.ts';
 
 const COMMANDS =
   'run "quoll recover" on a running survivor, or "quoll recover DIR --into NEW" on a stopped one';

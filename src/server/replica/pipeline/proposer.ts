@@ -1,10 +1,13 @@
 import { BATCH_BYTES_MAX } from '../../../common/base/limits.ts';
-import type { Writer } from '../../../common/base/writer.ts';
+import { Writer } from '../../../common/base/writer.ts';
 import type { Clock } from '../../../common/io/clock.ts';
 import { EntryKind } from '../../../core/paxos/entry.ts';
 import type { Paxos } from '../../../core/paxos/paxos.ts';
+import { COMMAND_HEADER_BYTES, CommandHeader, CommandKind } from '../../../core/state/command.ts';
+import { LEVEL_WRITTEN_MIN } from '../../../core/state/ensemble.ts';
+import { OpenEpoch } from '../../../core/state/ensemble-commands.ts';
+import { Identities } from '../../../core/state/identities.ts';
 import type { State } from '../../../core/state/state.ts';
-import { openingBody } from '../opening.ts';
 import { awaitsFollowers, type IdentityOf, proposalFor } from '../reconfiguration.ts';
 import type { ReplicaStats } from '../stats.ts';
 import { FULL_BATCH_BYTES } from './batch-builder.ts';
@@ -164,4 +167,18 @@ export class Proposer {
     proposals.resume();
     return true;
   }
+}
+
+/** What a new leader proposes before anything else: a batch of one command. */
+export function openingBody(wallMs: number, opensEpoch: boolean): Uint8Array {
+  const header = new CommandHeader();
+  header.kind = CommandKind.openEpoch;
+  header.timeMs = wallMs;
+  const writer = new Writer(COMMAND_HEADER_BYTES + 16);
+  writer.i32(0);
+  header.encode(writer, Identities.none.encoded);
+  writer.i32(opensEpoch ? OpenEpoch.opensEpoch : 0);
+  writer.i32(LEVEL_WRITTEN_MIN);
+  writer.patchI32(0, writer.at - 4);
+  return writer.written();
 }

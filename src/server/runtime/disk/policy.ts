@@ -10,7 +10,7 @@
 import type { Clock } from '../../../common/io/clock.ts';
 import type { Logger } from '../../../common/io/logger.ts';
 import { checksIn } from '../../../common/io/schedule.ts';
-import type { VoterDisks } from '../../cluster/leadership/disk-space.ts';
+import type { VoterDisks } from '../../cluster/leadership/candidacy.ts';
 import type { Condition } from '../../health/service-state.ts';
 import type { Replica } from '../../replica/replica.ts';
 import { slowDiskConditions } from './slow-disk.ts';

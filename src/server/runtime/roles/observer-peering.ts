@@ -16,7 +16,7 @@ import { serveLogPins } from '../../cluster/catch-up/log-pin-server.ts';
 import { CatchUpReceiver } from '../../cluster/catch-up/receiver.ts';
 import type { GossipAgent, GossipReader } from '../../cluster/gossip/agent.ts';
 import type { DeliveredEntry } from '../../cluster/gossip/entries.ts';
-import type { VoterDisks } from '../../cluster/leadership/disk-space.ts';
+import type { VoterDisks } from '../../cluster/leadership/candidacy.ts';
 import { lastWriteAfter } from '../../cluster/lineage/later-writes.ts';
 import { isOfEnsemble } from '../../cluster/lineage/summary.ts';
 import { Upstream } from '../../cluster/observers/upstream.ts';

@@ -1,7 +1,7 @@
 import type { Anchor } from '../../../common/base/anchor.ts';
 import type { Membership } from '../../../core/state/membership.ts';
 import type { GossipAgent, GossipReader } from '../../cluster/gossip/agent.ts';
-import type { VoterDisks } from '../../cluster/leadership/disk-space.ts';
+import type { VoterDisks } from '../../cluster/leadership/candidacy.ts';
 import type { DataGuard } from '../../cluster/security/data-guard.ts';
 import type { StartOver } from '../../cluster/start-over.ts';
 import type { StartWaitState } from '../../cluster/start-wait.ts';

@@ -5,12 +5,17 @@ import { Identities } from '../../../../core/state/identities.ts';
 import type { Connection } from '../../../port/connection.ts';
 import type { ServerContext } from '../../../port/context.ts';
 import { pathsOf } from '../../../storage/files.ts';
-import { operationTag } from '../../four-letter/last-operation.ts';
+import { operationTag } from '../../four-letter/format.ts';
 import { monitorText } from '../../four-letter/monitor.ts';
 import { nodeCount, outstandingRequests } from '../../metrics/figures.ts';
+import { readBody } from '../api/route.ts';
+import type { HttpCall } from '../call.ts';
+import { badRequest, HttpError } from '../errors.ts';
 import type { HttpHost } from '../host.ts';
+import { operate } from '../operate.ts';
 import { type JsonFields, longOf } from './json.ts';
 
+const BODY_BYTES_MAX = 4_096;
 /** ZooKeeper's version of the digest algorithm. */
 const DIGEST_VERSION = 2;
 /** In the units of `Work`. */
@@ -134,4 +139,30 @@ function connectionFields(connection: Connection, isBrief: boolean): JsonFields 
 function bufferStats(sizes: Summary): JsonFields {
   const { last, min, max } = sizes.count === 0 ? { last: -1, min: -1, max: -1 } : sizes;
   return { last_buffer_size: last, min_buffer_size: min, max_buffer_size: max };
+}
+
+/** Like `quoll shed` without a duration. Each connection closes once its requests are answered. */
+export async function shedConnections(call: HttpCall): Promise<JsonFields> {
+  if (call.request.method !== 'POST') throw new HttpError(405, 'badMethod', 'use POST');
+  const percentage = percentageIn(String(await readBody(call, BODY_BYTES_MAX)));
+  const request = { command: 'shed', percent: percentage, overSeconds: 0 };
+  const { planned } = await operate<{ planned: number }>(call, request, {
+    rejections: { badPercent: badRequest('Percentage must be between 0 and 100') },
+    // As in ZooKeeper.
+    waived: ['standalone'],
+    refusalCode: 'notServing',
+  });
+  return { connections_shed: planned, percentage_requested: percentage };
+}
+
+function percentageIn(body: string): number {
+  let value: unknown;
+  try {
+    value = JSON.parse(body.trim() || '{}')?.percentage;
+  } catch {
+    throw badRequest('Invalid JSON in the request body');
+  }
+  if (value === undefined) throw badRequest('Missing required field: percentage');
+  // ZooKeeper also takes a number in quotes, and drops a fraction.
+  return /^-?\d+(\.\d+)?$/.test(String(value)) ? Math.trunc(Number(value)) : Number.NaN;
 }

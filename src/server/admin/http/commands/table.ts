@@ -17,8 +17,8 @@ import {
   environment,
   monitor,
   serverStats,
+  shedConnections,
 } from './server.ts';
-import { shedConnections } from './shed.ts';
 import { lastSnapshot, snapshotCommand } from './snapshot.ts';
 
 type Result = JsonFields | Promise<JsonFields | Response>;

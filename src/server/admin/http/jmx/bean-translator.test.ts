@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { BeanTranslator, exposition } from './bean-translator.ts';
 import type { Bean } from './beans.ts';
-import { namesBean } from './object-name.ts';
+import { namesBean } from './beans.ts';
 import { parseRules } from './rules.ts';
 
 const BEANS: Bean[] = [

@@ -2,8 +2,7 @@
 
 import { TimeSlice } from '../../../../common/io/node/time-slice.ts';
 import type { JmxExporterConfig } from '../../../config/http-config.ts';
-import { type AttributeValue, type Bean, DOMAIN } from './beans.ts';
-import { namesBean } from './object-name.ts';
+import { type AttributeValue, type Bean, DOMAIN, namesBean } from './beans.ts';
 import type { JmxRule, JmxRules, Template } from './rules.ts';
 import { SLICE_MS } from './rules.ts';
 

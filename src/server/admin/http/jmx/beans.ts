@@ -1,5 +1,6 @@
 /** ZooKeeper's MBeans, with the attributes that Quoll measures or honours. */
 import { bracketed } from '../../../../common/base/format.ts';
+import { matchesGlob } from '../../../../common/base/glob.ts';
 import type { NamedServer } from '../../../../common/protocol/ensemble-text.ts';
 import type { ServerConfig } from '../../../config/server-config.ts';
 import type { ServerMode } from '../../../health/report.ts';
@@ -179,4 +180,19 @@ function sizeAttributes(
 ): Attributes {
   const sizes = Object.entries({ Last: last, Min: min, Max: max });
   return Object.fromEntries(sizes.map(([which, size]) => [which + name, count === 0 ? -1 : size]));
+}
+
+/** Whether a JMX ObjectName, which may have the wildcards `*` and `?`, names the bean at `path`. */
+export function namesBean(objectName: string, path: readonly string[]): boolean {
+  const colon = objectName.indexOf(':');
+  if (colon < 0 || !matchesGlob(objectName.slice(0, colon), DOMAIN)) return false;
+  const parts = objectName.slice(colon + 1).split(',');
+  const properties = parts.filter((part) => part !== '*');
+  if (properties.length === parts.length && properties.length !== path.length) return false;
+  return properties.every((property) =>
+    path.some((value, i) => {
+      const key = `name${i}=`;
+      return property.startsWith(key) && matchesGlob(property.slice(key.length), value);
+    }),
+  );
 }

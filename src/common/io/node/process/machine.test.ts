@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { cgroupMemoryBytes } from './cgroup.ts';
+import { cgroupMemoryBytes } from './machine.ts';
 
 const V1 = '5:cpu,cpuacct:/other\n4:memory:/pod/server\n0::/\n';
 const V2 = '0::/pod/server\n';

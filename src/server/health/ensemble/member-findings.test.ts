@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { shortHistoryFinding } from './undo-finding.ts';
+import { shortHistoryFinding } from './member-findings.ts';
 
 const GIB = 2 ** 30;
 

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import type { Membership } from '../../core/state/membership.ts';
 import { STANDALONE_CONFIGURATION } from '../cluster/voters.ts';
-import { isFromVoter } from './electorate.ts';
+import { isFromVoter } from './peer-inbox.ts';
 
 it('promises count once the stop-sign that named the voters has been applied, however long it has been in force', () => {
   const counts = (id: number, applied: number | null, type = 'promise') => {
