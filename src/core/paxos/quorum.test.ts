@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { type QuorumSpec, Quorums, type Voter } from './quorum.ts';
+import { canServe, type QuorumSpec, Quorums, type Voter } from './quorum.ts';
 
 function voters(count: number): Voter[] {
   return Array.from({ length: count }, (_, i) => ({ id: i + 1, weight: 1, group: 0 }));
@@ -200,4 +200,12 @@ it.each([
   ['a negative size', sized(3, -1), 'not a valid quorum size'],
 ])('quorums with %s are refused for that reason', (_, spec, reason) => {
   expect(new Quorums(spec).check()).toContain(reason);
+});
+
+it.each([
+  [4, 2],
+  [2, 4],
+])('with quorums of %i and %i, only the larger one can serve', (electionSize, writeSize) => {
+  expect(canServe(sized(5, electionSize, writeSize), [1, 2, 3])).toBe(false);
+  expect(canServe(sized(5, electionSize, writeSize), [1, 2, 3, 4])).toBe(true);
 });

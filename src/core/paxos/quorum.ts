@@ -139,3 +139,10 @@ function groupWeights(spec: QuorumSpec): ReadonlyMap<number, number> {
   }
   return weights;
 }
+
+/** Whether these voters can both elect a leader and decide writes. */
+export function canServe(spec: QuorumSpec, ids: Iterable<number>): boolean {
+  const quorums = new Quorums(spec);
+  const present = new Set(ids);
+  return quorums.isElectionQuorum(present) && quorums.isWriteQuorum(present);
+}

@@ -1,7 +1,5 @@
-import type { Clock } from '../../common/io/clock.ts';
-import type { Disk } from '../../common/io/disk.ts';
+import type { BasicIo } from '../../common/io/basic-io.ts';
 import { LogRateLimiter } from '../../common/io/log-rate-limiter.ts';
-import type { Logger } from '../../common/io/logger.ts';
 import type { ObjectStore, S3Location } from '../../common/io/object-store.ts';
 import { KeyFile, type KeyPurpose } from '../cluster/transport/key-file.ts';
 import type { ArchiveConfig } from '../config/archive-location.ts';
@@ -10,10 +8,7 @@ import type { ServerConfig } from '../config/server-config.ts';
 import { DirectoryStore } from './directory-store.ts';
 import { type ArchiveIo, ArchiveObjects, NO_ENCRYPTION } from './objects.ts';
 
-export interface OpenArchiveIo extends ArchiveIo {
-  readonly clock: Clock;
-  readonly disk: Disk;
-  readonly logger: Logger;
+export interface OpenArchiveIo extends ArchiveIo, Pick<BasicIo, 'clock' | 'disk' | 'logger'> {
   /** Absent: the archive can only be a directory. */
   readonly openS3?: (location: S3Location, pageNames: number) => ObjectStore;
   /** Set if the archive is encrypted. */

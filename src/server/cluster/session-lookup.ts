@@ -1,8 +1,10 @@
 // The log does not record where a session is connected, so the console asks the other servers.
+
 import { DecodeError, type Reader } from '../../common/base/reader.ts';
 import type { Writer } from '../../common/base/writer.ts';
 import type { Peer } from '../../common/io/network.ts';
 import type { SessionId } from '../replica/sessions/session-ids.ts';
+import { putList } from './transport/fields.ts';
 import type { PeerAddress } from './transport/peers.ts';
 import type { PeerQuestions } from './transport/questions.ts';
 
@@ -41,7 +43,7 @@ export class SessionLookup {
   ): Promise<ConnectedSession[]> {
     const pending = [...this.inFlight].filter((one) => one.toServerId === toServerId);
     if (pending.length >= IN_FLIGHT_PER_PEER_MAX) return [];
-    const request = (writer: Writer) => putList(writer, ids, putId);
+    const request = (writer: Writer) => putList(writer, ids, (id) => putId(writer, id));
     const decode = (reply: Reader) => takeList(reply, takeSession);
     const member = this.members().find((one) => one.serverId === toServerId);
     const lookup = { toServerId };
@@ -65,13 +67,8 @@ export function answerLookups(
 ): void {
   questions.answer('sessions', (request) => {
     const found = findLocal(takeList(request, takeId));
-    return (writer) => putList(writer, found, putSession);
+    return (writer) => putList(writer, found, (one) => putSession(writer, one));
   });
-}
-
-function putList<T>(writer: Writer, items: readonly T[], put: (to: Writer, item: T) => void): void {
-  writer.i32(items.length);
-  for (const item of items) put(writer, item);
 }
 
 function takeList<T>(reader: Reader, take: (reader: Reader) => T): T[] {

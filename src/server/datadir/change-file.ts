@@ -11,9 +11,8 @@ import type { Anchor } from '../../common/base/anchor.ts';
 import { sameBytes } from '../../common/base/bytes.ts';
 import { Reader } from '../../common/base/reader.ts';
 import { Writer } from '../../common/base/writer.ts';
-import type { Checksums } from '../../common/io/checksums.ts';
-import { type Disk, DiskError, isDiskError } from '../../common/io/disk.ts';
-import type { Logger } from '../../common/io/logger.ts';
+import type { BasicIo } from '../../common/io/basic-io.ts';
+import { DiskError, isDiskError } from '../../common/io/disk.ts';
 import type { ChangeBuffer } from '../changes/change-buffer.ts';
 import { pathsOf, removeIfThere, withFile, writeAll } from '../storage/files.ts';
 
@@ -21,10 +20,7 @@ const VERSION = 1;
 const CRC_BYTES = 4;
 const HEADER_BYTES_MIN = 32;
 
-export interface ChangeFilePlace {
-  readonly disk: Disk;
-  readonly checksums: Checksums;
-  readonly logger: Logger;
+export interface ChangeFilePlace extends Pick<BasicIo, 'disk' | 'checksums' | 'logger'> {
   readonly dataDir: string;
   readonly clusterId: Uint8Array;
 }

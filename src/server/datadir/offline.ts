@@ -1,10 +1,8 @@
 import type { Anchor } from '../../common/base/anchor.ts';
 import type { ProcessMemory } from '../../common/base/memory-budget.ts';
-import type { Checksums } from '../../common/io/checksums.ts';
-import type { Clock } from '../../common/io/clock.ts';
+import type { BasicIo } from '../../common/io/basic-io.ts';
 import type { Disk } from '../../common/io/disk.ts';
 import { silentLogger } from '../../common/io/logger.ts';
-import type { Secrets } from '../../common/io/secrets.ts';
 import type { HardState } from '../../core/paxos/hard-state.ts';
 import type { State } from '../../core/state/state.ts';
 import { STANDALONE_CONFIGURATION, STANDALONE_SERVER_ID } from '../cluster/voters.ts';
@@ -21,11 +19,7 @@ import type { Pause } from './snapshot-loader.ts';
 import { WrongSourceError } from './unusable.ts';
 
 /** What operations on the directory of a stopped server need. */
-export interface OfflineIo {
-  readonly disk: Disk;
-  readonly checksums: Checksums;
-  readonly clock: Clock;
-  readonly secrets: Secrets;
+export interface OfflineIo extends Pick<BasicIo, 'disk' | 'checksums' | 'clock' | 'secrets'> {
   readonly pause?: Pause | undefined;
   readonly memory?: ProcessMemory | undefined;
   readonly storageSizes?: Pick<

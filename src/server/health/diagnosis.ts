@@ -1,4 +1,5 @@
-import { type QuorumSpec, Quorums } from '../../core/paxos/quorum.ts';
+import type { QuorumSpec } from '../../core/paxos/quorum.ts';
+import { canServe } from '../../core/paxos/quorum.ts';
 import { REASONS } from './reasons.ts';
 
 /** What a member knows after it has been without a leader for longer than an election takes. */
@@ -83,14 +84,11 @@ export function diagnose(facts: DiagnosisFacts): Diagnosis {
   const voters = quorums.voters.map(({ id }) => id);
   const present = voters.filter((id) => id === serverId || reached.includes(id));
   const missing = voters.filter((id) => !present.includes(id));
-  const rules = new Quorums(quorums);
-  const isQuorum = (ids: readonly number[]): boolean =>
-    rules.isElectionQuorum(new Set(ids)) && rules.isWriteQuorum(new Set(ids));
   if (conflicts.length > 0 && isRolledBack) return found('rolled-back-with-conflict', conflicts);
   if (conflicts.length > 0) return found('conflicting-history', conflicts);
   if (unlisted.length > 0) return found('unlisted-address', unlisted);
   if (unlistedBy.length > 0) return found('unlisted-address', [serverId]);
-  if (isQuorum(present)) {
+  if (canServe(quorums, present)) {
     if (awaited.length > 0) return found('awaiting-listed-voters', awaited);
     if (isRolledBack) return found('rolled-back', [serverId]);
     if (isCorrupt) return found('corrupt-log', [serverId]);
@@ -100,7 +98,7 @@ export function diagnose(facts: DiagnosisFacts): Diagnosis {
       : found('no-election', present);
   }
   const nameless = missing.filter((id) => unresolved.includes(id));
-  return isQuorum([...present, ...nameless])
+  return canServe(quorums, [...present, ...nameless])
     ? found('unresolved-names', nameless)
     : found('no-quorum', missing);
 }

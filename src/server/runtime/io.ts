@@ -1,17 +1,13 @@
 import type { ProcessMemory } from '../../common/base/memory-budget.ts';
-import type { Checksums } from '../../common/io/checksums.ts';
+import type { BasicIo } from '../../common/io/basic-io.ts';
 import type { Ciphers } from '../../common/io/ciphers.ts';
-import type { Clock } from '../../common/io/clock.ts';
 import type { Datagrams } from '../../common/io/datagrams.ts';
-import type { Disk } from '../../common/io/disk.ts';
 import type { ProbeWriters } from '../../common/io/file-writers.ts';
 import type { Gssapi } from '../../common/io/gssapi.ts';
 import type { Gunzip } from '../../common/io/gunzip.ts';
-import type { Logger } from '../../common/io/logger.ts';
 import type { ContainerMounts } from '../../common/io/mounts.ts';
 import type { Network } from '../../common/io/network.ts';
 import type { ObjectStore, S3Location } from '../../common/io/object-store.ts';
-import type { Secrets } from '../../common/io/secrets.ts';
 import type { TransportSecurity } from '../../common/io/transport-security.ts';
 import type { NamedServer } from '../../common/protocol/ensemble-text.ts';
 import type { Paxos } from '../../core/paxos/paxos.ts';
@@ -30,17 +26,13 @@ import type { DataDirGuardedDisk } from '../storage/deleted-files/guarded-disk.t
 import type { StorageOptions } from '../storage/types.ts';
 
 /** A server's access to its machine and process. The simulator replaces that of Node.js. */
-export interface Platform {
-  readonly clock: Clock;
-  readonly disk: Disk;
-  readonly network: Network;
+export interface Platform extends BasicIo {
   /** For the plaintext client port. Absent: `network`. */
   readonly clientNetwork?: Network;
   /** Absent: gossip is off. */
   readonly datagrams?: Datagrams;
   /** Absent: nothing can be encrypted. */
   readonly ciphers?: Ciphers;
-  readonly secrets: Secrets;
   /** Absent: the archive can only be a directory. */
   readonly openS3?: (location: S3Location, pageNames: number) => ObjectStore;
   /** Absent: the archive does not record this machine. */
@@ -59,8 +51,6 @@ export interface Platform {
   readonly mounts?: ContainerMounts | undefined;
   /** Absent: no HTTP port opens. */
   readonly http?: HttpControl;
-  readonly checksums: Checksums;
-  readonly logger: Logger;
   /** Process statistics for monitoring. Absent: none are reported. */
   readonly process?: ProcessProbe;
   /** Receives the live status of the process before bootstrap and recovery start. */

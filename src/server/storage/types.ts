@@ -2,21 +2,10 @@ import type { Anchor } from '../../common/base/anchor.ts';
 import type { Checksums } from '../../common/io/checksums.ts';
 import type { Clock } from '../../common/io/clock.ts';
 import type { Logger } from '../../common/io/logger.ts';
+import type { Entry } from '../../core/paxos/entry.ts';
 
-/** One slot of the log: a batch of commands, opaque here. */
-export interface LogEntry {
-  readonly slot: number;
-  /** The ballot (round, replica) of the leader that proposed the entry first. */
-  readonly round: number;
-  readonly replica: number;
-  /** The entry's kind: 32 bits, opaque to storage. */
-  readonly kind: number;
-  readonly body: Uint8Array;
-  /** The body's CRC-32 from before it was hashed. The record takes this value. */
-  readonly crc: number;
-  /** SHA-256 over the predecessor's hash and this entry: equal hashes mean equal histories. */
-  readonly hash: Uint8Array;
-}
+/** One slot of the log. Its kind (32 bits) and its body are opaque to storage. */
+export type LogEntry = Entry;
 
 /** The owner of the data; 16 bytes each. Written when the directory is formatted. */
 export interface ReplicaIdentity {

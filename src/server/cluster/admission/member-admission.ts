@@ -1,7 +1,5 @@
 import type { Anchor } from '../../../common/base/anchor.ts';
-import type { Checksums } from '../../../common/io/checksums.ts';
-import type { Clock } from '../../../common/io/clock.ts';
-import type { Logger } from '../../../common/io/logger.ts';
+import type { BasicIo } from '../../../common/io/basic-io.ts';
 import type { Peer } from '../../../common/io/network.ts';
 import { startTask } from '../../../common/io/scheduler.ts';
 import type { NamedServer } from '../../../common/protocol/ensemble-text.ts';
@@ -57,10 +55,7 @@ export interface AdmittedMember extends PeerEndpoint {
 }
 
 export interface MemberAdmissionOptions {
-  readonly io: {
-    readonly clock: Clock;
-    readonly logger: Logger;
-    readonly checksums: Checksums;
+  readonly io: Pick<BasicIo, 'clock' | 'logger' | 'checksums'> & {
     readonly readServerLines?: (path: string) => Promise<readonly NamedServer[]>;
   };
   readonly role: AdmittedMember;

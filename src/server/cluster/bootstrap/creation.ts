@@ -1,4 +1,5 @@
-import { type QuorumSpec, Quorums } from '../../../core/paxos/quorum.ts';
+import type { QuorumSpec } from '../../../core/paxos/quorum.ts';
+import { canServe } from '../../../core/paxos/quorum.ts';
 import type { Timeouts } from '../../config/timeouts.ts';
 import type { ArchiveView } from './archive-view.ts';
 
@@ -70,7 +71,6 @@ export function mayCreate(view: CreationView, { mayHaveGrown, quorums }: Creatio
   if (quorums === undefined || waitedMs < contactMs) return false;
   if (!voters.every((id) => present.has(id) || unreachable.has(id))) return false;
   // Each server enters one ensemble only, so of two that are created at most one gets both quorums.
-  const rules = new Quorums(quorums);
-  const counted = new Set([...present].filter((id) => !view.uncounted?.includes(id)));
-  return rules.isElectionQuorum(counted) && rules.isWriteQuorum(counted);
+  const counted = [...present].filter((id) => !view.uncounted?.includes(id));
+  return canServe(quorums, counted);
 }

@@ -1,4 +1,5 @@
-import { type QuorumSpec, Quorums } from '../../../core/paxos/quorum.ts';
+import type { QuorumSpec } from '../../../core/paxos/quorum.ts';
+import { canServe } from '../../../core/paxos/quorum.ts';
 import { answering, latest, type PollResult, serverIdsOf } from '../peer-poll.ts';
 import type { ArchiveView } from './archive-view.ts';
 import type { CreationPolicy } from './creation.ts';
@@ -41,8 +42,7 @@ export function orderedStartAdvice(
   const refusing = summaries.filter(({ state }) => state === 'refused');
   const running = [...serverIdsOf([...answering(summaries), ...refusing]), ...askedBy];
   if (missing.length === 0 || missing.some((id) => running.includes(id))) return undefined;
-  const rules = new Quorums(voterSpec);
-  if (!rules.isElectionQuorum(present) || !rules.isWriteQuorum(present)) return undefined;
+  if (!canServe(voterSpec, present)) return undefined;
   if (facts.quorums !== undefined || mayHaveData(facts, summaries)) return START_TOGETHER;
   const archive = ownArchive();
   const isEmpty = archive !== 'unread' && archive.length === 0;

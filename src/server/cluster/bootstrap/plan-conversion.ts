@@ -1,5 +1,6 @@
 import { sameBytes } from '../../../common/base/bytes.ts';
-import { type QuorumSpec, Quorums } from '../../../core/paxos/quorum.ts';
+import type { QuorumSpec } from '../../../core/paxos/quorum.ts';
+import { canServe } from '../../../core/paxos/quorum.ts';
 import type { ProbeReply } from '../admission/probe.ts';
 import { answering, latest, type PollResult, serverIdsOf } from '../peer-poll.ts';
 import type { BootstrapSummary } from './summary.ts';
@@ -47,8 +48,6 @@ export function planConversion(
   const counting = heard.filter(
     (one) => needs === 'quorum' || one.reply.clusterId !== null || isNew(one.serverId),
   );
-  const counted = new Set([serverId, ...serverIdsOf(counting)]);
-  const rules = new Quorums(listed);
-  const isQuorum = rules.isElectionQuorum(counted) && rules.isWriteQuorum(counted);
+  const isQuorum = canServe(listed, [serverId, ...serverIdsOf(counting)]);
   return { kind: isQuorum || areAllEmpty ? 'convert' : 'wait', missing };
 }

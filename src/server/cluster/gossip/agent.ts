@@ -1,16 +1,11 @@
 import type { Anchor } from '../../../common/base/anchor.ts';
 import { hexOf } from '../../../common/base/bytes.ts';
-import type { Checksums } from '../../../common/io/checksums.ts';
+import type { BasicIo } from '../../../common/io/basic-io.ts';
 import type { Ciphers } from '../../../common/io/ciphers.ts';
-import type { Clock } from '../../../common/io/clock.ts';
 import type { Datagrams } from '../../../common/io/datagrams.ts';
-import type { Disk } from '../../../common/io/disk.ts';
 import { DiskError } from '../../../common/io/disk.ts';
-import type { Logger } from '../../../common/io/logger.ts';
-import type { Network } from '../../../common/io/network.ts';
 import { checksIn } from '../../../common/io/schedule.ts';
 import { startTask } from '../../../common/io/scheduler.ts';
-import type { Secrets } from '../../../common/io/secrets.ts';
 import { serverOfTag } from '../../../common/protocol/server-id.ts';
 import { isValidMeta } from '../../../core/gossip/codec-facts.ts';
 import { isRoot, type Meta } from '../../../core/gossip/member.ts';
@@ -43,13 +38,7 @@ import {
   voterAddresses,
 } from './meta.ts';
 
-interface AgentIo {
-  readonly clock: Clock;
-  readonly disk: Disk;
-  readonly network: Network;
-  readonly secrets: Secrets;
-  readonly checksums: Checksums;
-  readonly logger: Logger;
+interface AgentIo extends BasicIo {
   /** Absent: gossip is off. */
   readonly datagrams?: Datagrams;
   readonly ciphers?: Ciphers;

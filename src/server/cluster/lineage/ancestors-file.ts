@@ -1,4 +1,4 @@
-import type { Checksums } from '../../../common/io/checksums.ts';
+import type { BasicIo } from '../../../common/io/basic-io.ts';
 import type { Disk } from '../../../common/io/disk.ts';
 import { decodeCheckedFile, writeCheckedFile } from '../../storage/directory/checked-file.ts';
 import { missingOrUnreadable, pathsOf, readStart, removeIfThere } from '../../storage/files.ts';
@@ -15,10 +15,7 @@ const NAME = 'ancestors';
 const VERSION = 1;
 const FILE_BYTES_MAX = 8_192;
 
-interface Io {
-  readonly disk: Disk;
-  readonly checksums: Checksums;
-}
+type Io = Pick<BasicIo, 'disk' | 'checksums'>;
 
 /** None if the file is missing or corrupt: a member then learns them from its peers again. */
 export async function readAncestors({ disk, checksums }: Io, dataDir: string): Promise<Ancestor[]> {

@@ -2,13 +2,9 @@ import { assert } from '../../../common/base/assert.ts';
 import { sameBytes } from '../../../common/base/bytes.ts';
 import { CHECKS } from '../../../common/base/check.ts';
 import { Reader } from '../../../common/base/reader.ts';
-import type { Checksums } from '../../../common/io/checksums.ts';
-import type { Clock } from '../../../common/io/clock.ts';
-import type { Disk } from '../../../common/io/disk.ts';
-import type { Logger } from '../../../common/io/logger.ts';
+import type { BasicIo } from '../../../common/io/basic-io.ts';
 import { SCHEDULE } from '../../../common/io/schedule.ts';
 import { startTask } from '../../../common/io/scheduler.ts';
-import type { Secrets } from '../../../common/io/secrets.ts';
 import type { NamedServer } from '../../../common/protocol/ensemble-text.ts';
 import type { Configuration } from '../../../core/paxos/configuration.ts';
 import type { Membership } from '../../../core/state/membership.ts';
@@ -52,13 +48,7 @@ import {
   putSummary,
 } from './summary.ts';
 
-export interface LineageIo {
-  readonly clock: Clock;
-  readonly disk: Disk;
-  readonly checksums: Checksums;
-  readonly secrets: Secrets;
-  readonly logger: Logger;
-}
+export type LineageIo = Pick<BasicIo, 'clock' | 'disk' | 'checksums' | 'secrets' | 'logger'>;
 
 /** The data directory of the server. */
 export interface LineageDirectory {

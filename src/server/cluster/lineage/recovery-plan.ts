@@ -1,5 +1,5 @@
 import { sameBytes } from '../../../common/base/bytes.ts';
-import { type QuorumSpec, Quorums } from '../../../core/paxos/quorum.ts';
+import { canServe, type QuorumSpec, Quorums } from '../../../core/paxos/quorum.ts';
 import { findAncestor } from './ancestor.ts';
 import { comparePositions, type ReplicaPosition } from './position.ts';
 import type { LineageSummary } from './summary.ts';
@@ -79,7 +79,7 @@ export function planRecovery(
   const unproven = peers.filter((one) => one.conflicts === null).map((one) => one.serverId);
   const uncompared = voters.filter((id) => !intact.has(id) || unproven.includes(id));
   const quorums = new Quorums(spec);
-  const hasQuorum = quorums.isElectionQuorum(intact) && quorums.isWriteQuorum(intact);
+  const hasQuorum = canServe(spec, intact);
   return {
     servers,
     refusal: refusalOf(servers, hasQuorum, isChosen),

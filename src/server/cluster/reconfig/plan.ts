@@ -1,6 +1,6 @@
 import { sameBytes } from '../../../common/base/bytes.ts';
 import { isVoter } from '../../../common/protocol/ensemble-text.ts';
-import { Quorums } from '../../../core/paxos/quorum.ts';
+import { canServe, Quorums } from '../../../core/paxos/quorum.ts';
 import {
   isBound,
   type Member,
@@ -228,8 +228,7 @@ function isOutvoted(target: Membership, { membership, servers }: ReconcilerView)
   // The other of two voters is no quorum, and neither are the peers of a voter with a high weight.
   const hasOneSupporter = voters.length > 1 && voters.length - opposed.size <= 1;
   if (hasOneSupporter && votersOf(target).length === 1) return true;
-  const quorums = new Quorums(membershipToQuorumSpec(membership));
-  return quorums.isElectionQuorum(opposed) && quorums.isWriteQuorum(opposed);
+  return canServe(membershipToQuorumSpec(membership), opposed);
 }
 
 export function votersOf({ members }: Membership): number[] {

@@ -1,9 +1,6 @@
 import { sameBytes } from '../../../common/base/bytes.ts';
 import { errorOf } from '../../../common/base/error-of.ts';
-import type { Clock } from '../../../common/io/clock.ts';
-import type { Disk } from '../../../common/io/disk.ts';
-import type { Logger } from '../../../common/io/logger.ts';
-import type { Network } from '../../../common/io/network.ts';
+import type { BasicIo } from '../../../common/io/basic-io.ts';
 import {
   hasWildcard,
   isWildcardHost,
@@ -15,12 +12,7 @@ import { writePublishedLine } from '../../storage/directory/published-line.ts';
 import { probeAt } from '../admission/probe.ts';
 import type { PeerPoll, PeerPoller } from '../peer-poll.ts';
 
-export interface PublishedAddressIo {
-  readonly clock: Clock;
-  readonly disk: Disk;
-  readonly network: Network;
-  readonly logger: Logger;
-}
+export type PublishedAddressIo = Pick<BasicIo, 'clock' | 'disk' | 'network' | 'logger'>;
 
 const NOT_LOCAL = new Set(['EADDRNOTAVAIL', 'ENOTFOUND']);
 const RETRY_MS = 5_000;

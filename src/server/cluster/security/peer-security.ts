@@ -1,9 +1,7 @@
 import { assert } from '../../../common/base/assert.ts';
+import type { BasicIo } from '../../../common/io/basic-io.ts';
 import type { Ciphers } from '../../../common/io/ciphers.ts';
-import type { Clock } from '../../../common/io/clock.ts';
-import type { Logger } from '../../../common/io/logger.ts';
 import type { Network, Stream } from '../../../common/io/network.ts';
-import type { Secrets } from '../../../common/io/secrets.ts';
 import type {
   PeerHandshake,
   QuorumPeers,
@@ -31,12 +29,9 @@ import { NewCredentialsCheck } from './new-credentials-check.ts';
 /** The key that stands for plaintext. */
 const PLAIN = new Uint8Array(0);
 
-export interface PeerSecurityIo {
+export interface PeerSecurityIo extends Pick<BasicIo, 'clock' | 'secrets' | 'logger'> {
   readonly security: TransportSecurity;
-  readonly clock: Clock;
   readonly ciphers: Ciphers;
-  readonly secrets: Secrets;
-  readonly logger: Logger;
   readonly keyFile?: KeyFile;
 }
 

@@ -1,4 +1,4 @@
-import type { Checksums } from '../../../common/io/checksums.ts';
+import type { BasicIo } from '../../../common/io/basic-io.ts';
 import type { Ciphers } from '../../../common/io/ciphers.ts';
 import type {
   Listener,
@@ -8,7 +8,6 @@ import type {
   Stream,
   StreamHandler,
 } from '../../../common/io/network.ts';
-import type { Secrets } from '../../../common/io/secrets.ts';
 import type { RefusalLog } from '../../refusals/log.ts';
 import type { RefusalCode } from '../../refusals/reasons.ts';
 import { KEY_REFUSAL } from './auth-failure-tracker.ts';
@@ -26,11 +25,9 @@ const REFUSALS: Readonly<Record<EncryptionFailure, RefusalCode>> = {
   silent: 'key-unanswered',
 };
 
-export interface EncryptedNetworkOptions {
-  readonly network: Network;
+export interface EncryptedNetworkOptions
+  extends Pick<BasicIo, 'network' | 'checksums' | 'secrets'> {
   readonly ciphers: Ciphers;
-  readonly checksums: Checksums;
-  readonly secrets: Secrets;
   readonly refusalLog: RefusalLog;
   /**
    * The first key encrypts, and all keys decrypt. An empty key means no encryption: in first place

@@ -1,5 +1,5 @@
 import { commandText } from '../../../common/base/command-text.ts';
-import { Quorums } from '../../../core/paxos/quorum.ts';
+import { canServe } from '../../../core/paxos/quorum.ts';
 import { COMPARE_COPIES, MOVE_AWAY } from '../../storage/advice.ts';
 import { RUN_STATUS } from '../reasons/elections.ts';
 import { codesWhere } from '../reasons.ts';
@@ -62,9 +62,8 @@ export function recoveryAdvice(poll: EnsemblePoll): string | null {
   const isQuorum = (isCounted: (member?: PolledMember) => boolean): boolean => {
     if (quorum === null) return false;
     const ids = quorum.voters.map(({ id }) => id);
-    const counted = new Set(ids.filter((id) => isCounted(members.find((one) => one.id === id))));
-    const rules = new Quorums(quorum);
-    return rules.isElectionQuorum(counted) && rules.isWriteQuorum(counted);
+    const counted = ids.filter((id) => isCounted(members.find((one) => one.id === id)));
+    return canServe(quorum, counted);
   };
   if (quorum !== null && !isQuorum((member) => member === undefined || !hasAny(member, LOST)))
     return `${stoppedVoterAdvice(poll)}Too many voters report lost or corrupt data. Unless their volumes can be brought back, ${COMMANDS}.`;

@@ -1,4 +1,5 @@
-import { type QuorumSpec, Quorums } from '../../../core/paxos/quorum.ts';
+import type { QuorumSpec } from '../../../core/paxos/quorum.ts';
+import { canServe } from '../../../core/paxos/quorum.ts';
 import type { FollowerStatus } from '../report.ts';
 import { hasReason, reasonText, type ServiceState } from '../service-state.ts';
 import { FULL_DISK } from './facts.ts';
@@ -81,9 +82,7 @@ function judgeQuorum(
     return reason === null ? [] : [{ id, reason }];
   });
   const ready = others.filter((id) => !notReady.some((one) => one.id === id));
-  const quorums = new Quorums(spec);
-  const isQuorum = (ids: number[]): boolean =>
-    quorums.isElectionQuorum(new Set(ids)) && quorums.isWriteQuorum(new Set(ids));
+  const isQuorum = (ids: number[]): boolean => canServe(spec, ids);
   if (!isQuorum(others)) {
     const message = `no quorum is possible without server ${serverId}`;
     return { safe: false, code: 'no-spare-voter', message, ready, notReady };
