@@ -2,7 +2,7 @@ import { type BigIntStats, statSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
 import { attempt } from '../../common/base/attempt.ts';
 import { printable } from '../../common/base/printable.ts';
-import type { Settings } from '../../server/config/settings.ts';
+import type { Settings, TextKey } from '../../server/config/settings.ts';
 import { InvocationError } from '../exit-code.ts';
 
 /**
@@ -11,7 +11,7 @@ import { InvocationError } from '../exit-code.ts';
  */
 export function ambiguousPaths(
   settings: Settings,
-  keys: readonly string[] = ['dataDir', 'dataLogDir'],
+  keys: readonly TextKey[] = ['dataDir', 'dataLogDir'],
 ): string[] {
   return keys.flatMap((key) => {
     const path = settings.text(key);

@@ -27,7 +27,7 @@ const WRITING: readonly string[] = ['restore', 'import', 'export', 'recover', 'c
 /** What these commands create in a data directory. */
 const ENTRIES: readonly string[] = ['quoll', 'version-2', 'myid'];
 /** Files and directories that usually belong to the server's user. */
-const OWNED_KEYS = ['dataDir', 'dataLogDir', 'gossip.keyFile', 'quoll.archive.keyFile'];
+const OWNED_KEYS = ['dataDir', 'dataLogDir', 'gossip.keyFile', 'quoll.archive.keyFile'] as const;
 
 type Owner = Pick<Stats, 'uid' | 'gid'>;
 

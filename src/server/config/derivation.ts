@@ -1,6 +1,5 @@
-import { assert } from '../../common/base/assert.ts';
 import type { ConfigProblem, ConfigSeverity, SettingSource } from './problem.ts';
-import type { Settings } from './settings.ts';
+import type { NumberKey, Settings } from './settings.ts';
 
 /** The inputs of the derivation, and the results and problems that it collects. */
 export interface Derivation {
@@ -43,18 +42,10 @@ export function report(
 }
 
 /** Raises a value to its minimum, with a warning. */
-export function raised(d: Derivation, key: string, min: number): number {
+export function raised(d: Derivation, key: NumberKey, min: number): number {
   const value = d.settings.number(key);
   if (value >= min) return value;
   report(d, 'warning', key, `${value} is below the minimum; using ${min}`);
   noteDerived(d, key, String(min));
   return min;
-}
-
-/** A key that allows certain words only, typed as their union. */
-export function wordOf<T extends string>(d: Derivation, key: string, words: readonly T[]): T {
-  const text = d.settings.text(key);
-  const word = words.find((candidate) => candidate === text);
-  assert(word !== undefined, `${key} is one of ${words.join(', ')}`);
-  return word;
 }

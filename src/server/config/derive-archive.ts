@@ -20,7 +20,7 @@ export function deriveArchive(d: Derivation): ArchiveConfig | null {
     }
     return null;
   }
-  const hasPathStyle = settings.get(PATH_STYLE_KEY) !== undefined;
+  const hasPathStyle = settings.has(PATH_STYLE_KEY);
   const location = parseLocation({
     url,
     endpoint: settings.text('quoll.archive.endpoint'),

@@ -1,3 +1,4 @@
+import { errorOf } from '../../common/base/error-of.ts';
 import { addressText } from '../../common/base/format.ts';
 import { linesOf } from '../../common/base/text-file.ts';
 import {
@@ -79,7 +80,7 @@ function joinable(d: Derivation, text: EnsembleText, shared: EnsembleSettings): 
   refuseOpenGossip(d, JOINABLE, [address.host]);
   const ports = `${address.port}:${address.port + ELECTION_PORT_DISTANCE}`;
   const clientPort = d.settings.number('clientPort');
-  const isTlsOnly = d.settings.get('secureClientPort') && !d.settings.get('clientPort');
+  const isTlsOnly = d.settings.has('secureClientPort') && !d.settings.has('clientPort');
   const client = clientPort > 0 && !isTlsOnly ? `;${clientPort}` : '';
   const host = addressText(address).replace(/\d+$/, '');
   const parsed = parseEnsemble([['server.1', `${host}${ports}${client}`]]);
@@ -94,11 +95,10 @@ function joinable(d: Derivation, text: EnsembleText, shared: EnsembleSettings): 
 export function deriveEnsembleSettings(d: Derivation): EnsembleSettings {
   const times = {
     ...timing(d),
-    initLimitTicks: ticks(d, 'initLimit'),
-    syncLimitTicks: ticks(d, 'syncLimit'),
+    initLimitTicks: d.settings.numberIfSet('initLimit') ?? 0,
+    syncLimitTicks: d.settings.numberIfSet('syncLimit') ?? 0,
   };
   const tickTimeMs = d.settings.number('tickTime');
-  const hasPriority = d.settings.get('quoll.leaderPriority') !== undefined;
   const cnxTimeoutMs = d.settings.number('cnxTimeout');
   return {
     quorumListenOnAllIPs: d.settings.boolean('quorumListenOnAllIPs'),
@@ -106,24 +106,16 @@ export function deriveEnsembleSettings(d: Derivation): EnsembleSettings {
     localSessions: d.settings.boolean('localSessionsEnabled'),
     bindAttempts: d.settings.number('electionPortBindRetry'),
     leaderServes: d.settings.text('leaderServes') !== 'no',
-    leaderPriority: hasPriority ? d.settings.number('quoll.leaderPriority') : null,
+    leaderPriority: d.settings.numberIfSet('quoll.leaderPriority'),
     standaloneEnabled: d.settings.boolean('standaloneEnabled'),
     autoReplace: d.settings.boolean('quoll.autoReplace'),
-    applyServerLines: applyServerLines(d),
+    applyServerLines: d.settings.boolean('reconfigEnabled')
+      ? 'never'
+      : d.settings.word('quoll.applyServerLines'),
     linearizableReads: d.settings.boolean('quoll.linearizableReads'),
     ...times,
     timeouts: deriveTimeouts({ ...times, tickTimeMs, cnxTimeoutMs }),
   };
-}
-
-function applyServerLines({ settings }: Derivation): EnsembleSettings['applyServerLines'] {
-  if (settings.boolean('reconfigEnabled')) return 'never';
-  const mode = settings.text('quoll.applyServerLines');
-  return mode === 'always' || mode === 'never' ? mode : 'edited';
-}
-
-function ticks(d: Derivation, key: string): number {
-  return d.settings.get(key) === undefined ? 0 : d.settings.number(key);
 }
 
 /** Null when they can't be read. */
@@ -183,12 +175,11 @@ function ownServer(d: Derivation, { servers }: EnsembleText): NamedServer | null
   try {
     text = d.readFile(path);
   } catch (error) {
-    const reason = error instanceof Error ? error.message : String(error);
     const isDenied = error instanceof Error && 'code' in error && error.code === 'EACCES';
     const cure = isDenied
       ? "run this as the server's user, who must be able to read it"
       : `create it with this server's id (one of ${ids}), such as ${servers[0]?.id}`;
-    report(d, 'error', 'dataDir', `cannot read ${path}: ${reason}; ${cure}`);
+    report(d, 'error', 'dataDir', `cannot read ${path}: ${errorOf(error).message}; ${cure}`);
     return null;
   }
   const line = (linesOf(text)[0] ?? '').trim();
@@ -205,7 +196,7 @@ function ownServer(d: Derivation, { servers }: EnsembleText): NamedServer | null
 
 /** The server line wins, as in ZooKeeper. */
 function checkPeerType(d: Derivation, { id, role }: NamedServer): void {
-  if (d.settings.get('peerType') === undefined || d.settings.text('peerType') === role) return;
+  if (!d.settings.has('peerType') || d.settings.text('peerType') === role) return;
   const message = `server.${id} has the role ${role}, which takes precedence; make the two agree`;
   report(d, 'warning', 'peerType', message);
   noteDerived(d, 'peerType', role);
@@ -217,7 +208,7 @@ function checkQuorums(d: Derivation, { servers, hierarchical }: EnsembleText): v
   const voters = servers.filter(isVoter);
   const fault = new Quorums({ voters, electionSize, writeSize, hierarchical }).check();
   if (fault === null) return;
-  const sized = [WRITE_SIZE, ELECTION_SIZE].find((key) => d.settings.get(key) !== undefined);
+  const sized = ([WRITE_SIZE, ELECTION_SIZE] as const).find((key) => d.settings.has(key));
   const key =
     sized ?? [...d.settings.all()].find(({ name }) => /^(group|weight)\./.test(name))?.name;
   const cure = `the sum of ${ELECTION_SIZE} and ${WRITE_SIZE} must exceed the ${voters.length} voters (0 means a majority)`;
@@ -228,7 +219,7 @@ function timing(d: Derivation): { electionTimeoutMs: number; heartbeatIntervalMs
   const electionTimeoutMs = d.settings.number(ELECTION_TIMEOUT);
   const heartbeatIntervalMs = d.settings.number(HEARTBEAT);
   if (heartbeatIntervalMs * HEARTBEATS_PER_TIMEOUT_MIN > electionTimeoutMs) {
-    const key = d.settings.get(HEARTBEAT) === undefined ? ELECTION_TIMEOUT : HEARTBEAT;
+    const key = d.settings.has(HEARTBEAT) ? HEARTBEAT : ELECTION_TIMEOUT;
     const message = `election timeout of ${electionTimeoutMs} ms is shorter than ${HEARTBEATS_PER_TIMEOUT_MIN} heartbeats of ${heartbeatIntervalMs} ms, so one lost packet could cause a failover; raise the timeout or lower the heartbeat interval`;
     report(d, 'error', key, message);
   }

@@ -1,8 +1,10 @@
+import { errorOf } from '../../common/base/error-of.ts';
 import { parseKeyLines } from '../../common/base/key-lines.ts';
 import { isLoopbackHost } from '../../common/protocol/server-line.ts';
 import { type Derivation, noteDerived, report } from './derivation.ts';
 import { authenticatesPeers } from './derive-quorum-security.ts';
 import type { EnsembleConfig, GossipConfig } from './server-config.ts';
+import type { TextKey } from './settings.ts';
 
 const KEY_FILE = 'gossip.keyFile';
 const PORT = 'gossip.port';
@@ -19,8 +21,8 @@ export function deriveGossip(d: Derivation, ensemble: EnsembleConfig | null): Go
     listensEverywhere: settings.boolean('quorumListenOnAllIPs'),
   };
   if (ensemble !== null) {
-    for (const key of [PORT, ADDRESS]) {
-      if (settings.get(key) === undefined) continue;
+    for (const key of [PORT, ADDRESS] as const) {
+      if (!settings.has(key)) continue;
       report(d, 'warning', key, "has no effect: this server's line sets the gossip port");
     }
     return config;
@@ -68,15 +70,14 @@ export function derivePeersOnLoopback(d: Derivation, ensemble: EnsembleConfig | 
 }
 
 /** An invalid key file fails the start, because nothing would be encrypted without it. */
-export function deriveKeyFile(d: Derivation, key: string = KEY_FILE): string | null {
+export function deriveKeyFile(d: Derivation, key: TextKey = KEY_FILE): string | null {
   const path = d.settings.text(key);
   if (path === undefined) return null;
   try {
     const keys = parseKeyLines(d.readFile(path));
     if (typeof keys === 'string') report(d, 'error', key, `${path}: ${keys}`);
   } catch (error) {
-    const reason = error instanceof Error ? error.message : String(error);
-    report(d, 'error', key, `cannot read ${path}: ${reason}`);
+    report(d, 'error', key, `cannot read ${path}: ${errorOf(error).message}`);
   }
   return path;
 }

@@ -24,20 +24,21 @@ export function deriveHttp(d: Derivation, jmxExporter: JmxExporterConfig | null)
 }
 
 function isAdminConfigured({ settings }: Derivation): boolean {
-  return [ENABLE, ADDRESS, PORT].some((key) => settings.get(key) !== undefined);
+  return settings.has(ENABLE) || settings.has(ADDRESS) || settings.has(PORT);
 }
 
 function deriveAdmin(d: Derivation): AdminConfig | null {
   const { settings } = d;
-  const has = (key: string): boolean => settings.get(key) !== undefined;
   const isExplicit = isAdminConfigured(d);
   const host = withoutBrackets(settings.text(ADDRESS)) ?? (isExplicit ? '0.0.0.0' : '127.0.0.1');
   // A server on a random client port is usually one of many on its host.
-  const implicitPort = settings.get('clientPort')?.value === 0 ? 0 : DEFAULT_PORT;
-  const port = has(PORT) ? settings.number(PORT) : isExplicit ? ZOOKEEPER_PORT : implicitPort;
-  if (!has(ADDRESS)) noteDerived(d, ADDRESS, host);
-  if (!has(PORT)) noteDerived(d, PORT, `${port}`);
-  const tlsKey = ['admin.forceHttps', 'admin.portUnification'].find((key) => settings.boolean(key));
+  const implicitPort = settings.numberIfSet('clientPort') === 0 ? 0 : DEFAULT_PORT;
+  const port = settings.numberIfSet(PORT) ?? (isExplicit ? ZOOKEEPER_PORT : implicitPort);
+  if (!settings.has(ADDRESS)) noteDerived(d, ADDRESS, host);
+  if (!settings.has(PORT)) noteDerived(d, PORT, `${port}`);
+  const tlsKey = (['admin.forceHttps', 'admin.portUnification'] as const).find((key) =>
+    settings.boolean(key),
+  );
   const tls = tlsKey === undefined ? null : deriveHttps(d, tlsKey);
   if (typeof tls === 'string') {
     report(d, 'warning', tlsKey ?? ENABLE, `the HTTP port stays closed: ${tls}`);
@@ -48,14 +49,16 @@ function deriveAdmin(d: Derivation): AdminConfig | null {
     report(d, 'warning', 'admin.needClientAuth', message);
   }
   if (!isExplicit && usesDefaultPort(d)) return null;
-  const hosts = has('quoll.http.allowedHosts') ? settings.words('quoll.http.allowedHosts') : [];
+  const hosts = settings.words('quoll.http.allowedHosts');
   const commandPath = (settings.text('admin.commandURL') ?? '').split('/').filter(Boolean);
   return {
     host,
     port,
     isExplicit,
     tls,
-    hasApi: has('quoll.http.api') ? settings.boolean('quoll.http.api') : isLoopbackHost(host),
+    hasApi: settings.has('quoll.http.api')
+      ? settings.boolean('quoll.http.api')
+      : isLoopbackHost(host),
     allowedHosts: hosts.map((name) => name.toLowerCase().replace(/:\d+$/, '')),
     commandPath: commandPath.map((part) => `/${part}`).join(''),
     snapshotEnabled: settings.boolean('admin.snapshot.enabled'),
@@ -105,7 +108,7 @@ function deriveHttps(d: Derivation, enabledBy: string): HttpsConfig | string {
 
 function deriveMetrics(d: Derivation): Pick<HttpConfig, 'metrics' | 'secureMetrics'> {
   const { settings } = d;
-  const provider = settings.text('metricsProvider.className') ?? DEFAULT_METRICS;
+  const provider = settings.word('metricsProvider.className');
   if (provider !== DEFAULT_METRICS && provider !== PROMETHEUS_METRICS) {
     const message = 'has no effect: Quoll cannot load Java classes; scrape /metrics instead';
     report(d, 'warning', 'metricsProvider.className', message);
@@ -113,8 +116,7 @@ function deriveMetrics(d: Derivation): Pick<HttpConfig, 'metrics' | 'secureMetri
   const host = withoutBrackets(settings.text('metricsProvider.httpHost')) ?? '0.0.0.0';
   const securePort = settings.number('metricsProvider.httpsPort');
   const hasPlaintext =
-    settings.get('metricsProvider.httpPort') !== undefined ||
-    (provider === PROMETHEUS_METRICS && securePort < 0);
+    settings.has('metricsProvider.httpPort') || (provider === PROMETHEUS_METRICS && securePort < 0);
   const port = hasPlaintext ? settings.number('metricsProvider.httpPort') : -1;
   if (!hasPlaintext && securePort >= 0) noteDerived(d, 'metricsProvider.httpPort', '(none)');
   const metrics = port < 0 ? null : { host, port };

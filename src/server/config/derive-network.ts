@@ -5,39 +5,15 @@ import {
 } from '../../common/base/limits.ts';
 import { FOUR_LETTER_WORDS, NAMED_ONLY_WORDS } from '../../common/protocol/four-letter-words.ts';
 import { type Derivation, noteDerived, report } from './derivation.ts';
+import { INT_MAX } from './key.ts';
 import type { OwnServer } from './own-server.ts';
-import type { ServerConfig } from './server-config.ts';
+import type { ClientPortConfig, LimitsConfig, SessionConfig } from './server-config.ts';
+import type { NumberKey } from './settings.ts';
 
-const INT_MAX = 2_147_483_647;
-
-type ClientPort = Pick<
-  ServerConfig,
-  | 'clientPort'
-  | 'clientPortAddress'
-  | 'prefersIpv4Stack'
-  | 'listenBacklog'
-  | 'ioThreads'
-  | 'fourLetterWhitelist'
-  | 'keeperExtensions'
-  | 'availabilityZone'
-  | 'multiRead'
-  | 'maxIdentities'
-  | 'maxUnreadBytes'
->;
-
-function multiReadLimits({ settings }: Derivation): ServerConfig['multiRead'] {
-  const bytes = 'multiRead.maxResponseBytes';
-  return {
-    opsMax: settings.number('multiRead.maxOps'),
-    resultBytesMax: settings.get(bytes) === undefined ? null : settings.number(bytes),
-  };
-}
-
-export function deriveClientPort(d: Derivation, server: OwnServer | null): ClientPort {
+export function deriveClientPort(d: Derivation, server: OwnServer | null): ClientPortConfig {
   const clientPort = portOf(d, server);
   const clientPortAddress = addressOf(d, server);
   if (clientPortAddress === undefined) noteDerived(d, 'clientPortAddress', '(all addresses)');
-  const unreadBytes = d.settings.get('quoll.maxUnreadBytes')?.value;
   const backlog = d.settings.number('clientPortListenBacklog');
   return {
     clientPort,
@@ -49,8 +25,11 @@ export function deriveClientPort(d: Derivation, server: OwnServer | null): Clien
     keeperExtensions: d.settings.boolean('quoll.keeperExtensions'),
     availabilityZone: d.settings.text('quoll.availabilityZone') ?? null,
     maxIdentities: d.settings.number('quoll.maxIdentities'),
-    maxUnreadBytes: typeof unreadBytes === 'number' ? unreadBytes : null,
-    multiRead: multiReadLimits(d),
+    maxUnreadBytes: d.settings.numberIfSet('quoll.maxUnreadBytes'),
+    multiRead: {
+      opsMax: d.settings.number('multiRead.maxOps'),
+      resultBytesMax: d.settings.numberIfSet('multiRead.maxResponseBytes'),
+    },
   };
 }
 
@@ -125,15 +104,6 @@ function whitelist(d: Derivation): readonly string[] {
   );
 }
 
-type Sessions = Pick<
-  ServerConfig,
-  | 'tickTimeMs'
-  | 'minSessionTimeoutMs'
-  | 'maxSessionTimeoutMs'
-  | 'sessionlessTimeoutMs'
-  | 'zooKeeperSessionPasswords'
->;
-
 /**
  * A server answers a session for a quarter of its timeout after a report that the leader has
  * confirmed, and reports are sent with each heartbeat. With longer heartbeats, clients would mostly
@@ -142,13 +112,13 @@ type Sessions = Pick<
 const HEARTBEATS_PER_SESSION_TIMEOUT_MIN = 4;
 
 /** `heartbeatIntervalMs` is 0 for a standalone server. */
-export function deriveSessions(d: Derivation, heartbeatIntervalMs: number): Sessions {
+export function deriveSessions(d: Derivation, heartbeatIntervalMs: number): SessionConfig {
   const tickTimeMs = d.settings.number('tickTime');
   const leastMs = HEARTBEATS_PER_SESSION_TIMEOUT_MIN * heartbeatIntervalMs;
   const minSessionTimeoutMs = sessionTimeout(d, 'minSessionTimeout', 2 * tickTimeMs, leastMs);
   const maxSessionTimeoutMs = sessionTimeout(d, 'maxSessionTimeout', 20 * tickTimeMs, leastMs);
   if (minSessionTimeoutMs > maxSessionTimeoutMs) {
-    const isMinSet = d.settings.get('minSessionTimeout') !== undefined;
+    const isMinSet = d.settings.has('minSessionTimeout');
     report(
       d,
       'error',
@@ -165,7 +135,7 @@ export function deriveSessions(d: Derivation, heartbeatIntervalMs: number): Sess
   };
 }
 
-function sessionTimeout(d: Derivation, key: string, unlessSet: number, leastMs: number): number {
+function sessionTimeout(d: Derivation, key: NumberKey, unlessSet: number, leastMs: number): number {
   const value = d.settings.number(key);
   if (value !== -1 && value < leastMs) {
     const message = `${value} ms is shorter than ${HEARTBEATS_PER_SESSION_TIMEOUT_MIN} heartbeats, so active sessions could expire; using ${leastMs} ms (lower quoll.heartbeatIntervalMs to allow less)`;
@@ -177,18 +147,7 @@ function sessionTimeout(d: Derivation, key: string, unlessSet: number, leastMs: 
   return timeoutMs;
 }
 
-type Limits = Pick<
-  ServerConfig,
-  | 'maxClientCnxns'
-  | 'maxCnxns'
-  | 'connectionThrottle'
-  | 'globalOutstandingLimit'
-  | 'juteMaxbuffer'
-  | 'largeRequest'
-  | 'maxTreeBytes'
->;
-
-export function deriveLimits(d: Derivation): Limits {
+export function deriveLimits(d: Derivation): LimitsConfig {
   const settings = d.settings;
   return {
     maxClientCnxns: Math.max(0, settings.number('maxClientCnxns')),
@@ -219,29 +178,28 @@ function juteMaxbuffer(d: Derivation): number {
 }
 
 function maxTreeBytes(d: Derivation): number {
-  const setting = d.settings.get('quoll.maxTreeBytes');
-  if (typeof setting?.value === 'number') return setting.value;
+  if (d.settings.has('quoll.maxTreeBytes')) return d.settings.number('quoll.maxTreeBytes');
   const share = Math.min(TREE_BYTES_MAX, Math.floor(d.memoryBytes / 2));
   noteDerived(d, 'quoll.maxTreeBytes', String(share));
   return share;
 }
 
 function connectionThrottle(d: Derivation): ConnectionThrottleLimits {
-  const number = (name: string): number => d.settings.number(`connection_throttle_${name}`);
+  const { settings } = d;
   const weightEnabled = d.settings.boolean('connection_throttle_weight_enabled');
   // As in ZooKeeper, enabling weights keeps the rate of new sessions.
-  const scale = weightEnabled ? number('global_session_weight') : 1;
+  const scale = weightEnabled ? settings.number('connection_throttle_global_session_weight') : 1;
   const throttle = {
-    tokens: scale * number('tokens'),
-    fillTimeMs: number('fill_time'),
-    fillCount: scale * number('fill_count'),
-    freezeTimeMs: number('freeze_time'),
-    dropIncrease: number('drop_increase'),
-    dropDecrease: number('drop_decrease'),
-    decreaseRatio: number('decrease_ratio'),
+    tokens: scale * settings.number('connection_throttle_tokens'),
+    fillTimeMs: settings.number('connection_throttle_fill_time'),
+    fillCount: scale * settings.number('connection_throttle_fill_count'),
+    freezeTimeMs: settings.number('connection_throttle_freeze_time'),
+    dropIncrease: settings.number('connection_throttle_drop_increase'),
+    dropDecrease: settings.number('connection_throttle_drop_decrease'),
+    decreaseRatio: settings.number('connection_throttle_decrease_ratio'),
     weightEnabled,
-    globalSessionWeight: number('global_session_weight'),
-    renewSessionWeight: number('renew_session_weight'),
+    globalSessionWeight: settings.number('connection_throttle_global_session_weight'),
+    renewSessionWeight: settings.number('connection_throttle_renew_session_weight'),
   };
   const { tokens, renewSessionWeight } = throttle;
   if (tokens === 0 || !weightEnabled || renewSessionWeight <= tokens) return throttle;

@@ -43,7 +43,7 @@ export function deriveQuorumTls(
   const isUnified = settings.boolean('portUnification');
   if (!isDialled && !isUnified) return null;
   const key = isDialled ? 'sslQuorum' : 'portUnification';
-  const stores = ['ssl.quorum.keyStore.location', 'ssl.quorum.trustStore.location'];
+  const stores = ['ssl.quorum.keyStore.location', 'ssl.quorum.trustStore.location'] as const;
   const missing = stores.filter((store) => settings.text(store) === undefined);
   if (missing.length > 0) {
     const message = `requires ${missing.join(' and ')}; quoll certs creates certificates`;
@@ -54,7 +54,7 @@ export function deriveQuorumTls(
   const own = ensemble?.servers.find(({ id }) => id === ensemble.serverId);
   const ownHosts = own?.addresses.map(({ host }) => host).filter((host) => !isWildcardHost(host));
   const isExplicit =
-    settings.get(VERIFICATION) !== undefined ||
+    settings.has(VERIFICATION) ||
     settings.get('ssl.quorum.clientHostnameVerification')?.value === true ||
     !settings.boolean('fips-mode');
   const verifiesHosts = isExplicit ? settings.boolean(VERIFICATION) : 'auto';

@@ -17,8 +17,8 @@ const RULES = 'security.auth_to_local';
 
 export function quorumSections({ settings }: Derivation): [learner: string, server: string] {
   return [
-    settings.text('quorum.auth.learner.saslLoginContext') ?? 'QuorumLearner',
-    settings.text('quorum.auth.server.saslLoginContext') ?? 'QuorumServer',
+    settings.word('quorum.auth.learner.saslLoginContext'),
+    settings.word('quorum.auth.server.saslLoginContext'),
   ];
 }
 
@@ -71,7 +71,7 @@ export function deriveJaasSource(
   return {
     path,
     properties: d.properties,
-    clientSection: hasClients ? (d.settings.text(SECTION) ?? 'Server') : null,
+    clientSection: hasClients ? d.settings.word(SECTION) : null,
     peerSections: hasPeers ? quorumSections(d) : null,
     superPassword: d.settings.text(SUPER_PASSWORD) ?? null,
     passwordsWithKerberos: d.settings.boolean(WITH_KERBEROS),
@@ -84,7 +84,7 @@ export function deriveJaas(d: Derivation): JaasFile | null {
   if (path === null) return null;
   try {
     return parseJaas(d.readFile(path), d.properties, [
-      d.settings.text(SECTION) ?? 'Server',
+      d.settings.word(SECTION),
       ...quorumSections(d),
     ]);
   } catch (error) {
@@ -112,7 +112,7 @@ export function deriveKrb5Config(d: Derivation, jaas: JaasFile | null): string |
 /** Null if the JAAS file has no server section. */
 export function deriveSasl(d: Derivation, jaas: JaasFile | null): SaslConfig | null {
   const { settings } = d;
-  const section = settings.text(SECTION) ?? 'Server';
+  const section = settings.word(SECTION);
   const entries = jaas?.get(section);
   if (entries === undefined) {
     const message = `SASL is disabled for clients: the JAAS file has no section ${section}`;
@@ -143,7 +143,7 @@ export function deriveSasl(d: Derivation, jaas: JaasFile | null): SaslConfig | n
     },
     superUsers: [...settings.all()]
       .filter(({ name }) => /^superUser($|\.)/.test(name))
-      .flatMap(({ name }) => settings.text(name) ?? []),
+      .flatMap(({ text }) => text || []),
     anyUserId: settings.text('letAnySaslUserDoX') ?? null,
     allowsFailure: settings.boolean('allowSaslFailedClients'),
   };

@@ -7,23 +7,7 @@ import {
   deriveSasl,
   JAAS_FILE,
 } from './derive-sasl.ts';
-import type { ServerConfig } from './server-config.ts';
-
-type Security = Pick<
-  ServerConfig,
-  | 'skipACL'
-  | 'superDigest'
-  | 'digestAlg'
-  | 'digestEnabled'
-  | 'enforceAuthSchemes'
-  | 'audit'
-  | 'jaas'
-  | 'quorumAuth'
-  | 'krb5Config'
-  | 'sasl'
-  | 'saslEnabled'
-  | 'hasX509Provider'
->;
+import type { SecurityConfig } from './server-config.ts';
 
 const SUPER_DIGEST = 'DigestAuthenticationProvider.superDigest';
 const ENFORCE = 'enforce.auth.enabled';
@@ -34,7 +18,7 @@ const PROVIDER =
   /^org\.apache\.zookeeper\.server\.auth\.(Digest|IP|SASL|X509)AuthenticationProvider$/;
 const NEEDS_JAAS = `needs a JAAS file with a Server section; set ${JAAS_FILE}`;
 
-export function deriveSecurity(d: Derivation, hasTls: boolean): Security {
+export function deriveSecurity(d: Derivation, hasTls: boolean): SecurityConfig {
   const settings = d.settings;
   const skipACL = settings.text('skipACL') === 'yes';
   if (skipACL) report(d, 'warning', 'skipACL', 'all ACL checks are disabled');
@@ -52,7 +36,7 @@ export function deriveSecurity(d: Derivation, hasTls: boolean): Security {
       'ACLs cannot name SASL users; set authProvider.sasl=org.apache.zookeeper.server.auth.SASLAuthenticationProvider';
     report(d, 'warning', JAAS_FILE, message);
   }
-  const digestAlg = settings.text('DigestAuthenticationProvider.digestAlg') ?? 'SHA1';
+  const digestAlg = settings.word('DigestAuthenticationProvider.digestAlg');
   return {
     skipACL,
     superDigest: superDigest(d, digestEnabled, digestAlg),
@@ -69,7 +53,7 @@ export function deriveSecurity(d: Derivation, hasTls: boolean): Security {
   };
 }
 
-function auditOf(d: Derivation): Security['audit'] {
+function auditOf(d: Derivation): SecurityConfig['audit'] {
   const file = d.settings.text(AUDIT_FILE) ?? null;
   if (d.settings.boolean('audit.enable')) return { file };
   if (file !== null) report(d, 'warning', AUDIT_FILE, 'has no effect without audit.enable=true');

@@ -1,29 +1,6 @@
 import { type Derivation, noteDerived, raised, report } from './derivation.ts';
 import { deriveLatin1Directories } from './latin1-directories.ts';
-import type { ServerConfig } from './server-config.ts';
-
-type Storage = Pick<
-  ServerConfig,
-  | 'dataDir'
-  | 'dataLogDir'
-  | 'latin1Directories'
-  | 'dataDirAutocreate'
-  | 'takeOver'
-  | 'isFirstInstall'
-  | 'ignoresDigest'
-  | 'forceSync'
-  | 'fsyncWarningThresholdMs'
-  | 'snapSizeLimitBytes'
-  | 'snapRetainCount'
-  | 'purge'
-  | 'undoBytes'
-  | 'undoMs'
-  | 'historyBytes'
-  | 'featureLevelMax'
-  | 'enforceQuota'
-  | 'extendedTypesEnabled'
-  | 'containers'
->;
+import type { StorageConfig } from './server-config.ts';
 
 const SNAP_SIZE = 'snapSizeLimitInKb';
 const SNAP_SIZE_DEFAULT_KIB = 4_194_304;
@@ -35,7 +12,7 @@ const HISTORY_BYTES_MIN = 4_096;
 const UNDO_HOURS_MIN = 24;
 const HOUR_MS = 3_600_000;
 
-export function deriveStorage(d: Derivation): Storage {
+export function deriveStorage(d: Derivation): StorageConfig {
   const settings = d.settings;
   const dataDir = requiredDataDir(d);
   const dataLogDir = settings.text('dataLogDir') ?? dataDir;
@@ -54,7 +31,7 @@ export function deriveStorage(d: Derivation): Storage {
     dataLogDir,
     latin1Directories: deriveLatin1Directories(d),
     dataDirAutocreate: settings.boolean('datadir.autocreate'),
-    takeOver: settings.text('quoll.takeOver') as ServerConfig['takeOver'],
+    takeOver: settings.word('quoll.takeOver'),
     isFirstInstall: settings.boolean('quoll.firstInstall'),
     ignoresDigest: settings.boolean('quoll.ignoreDigest'),
     forceSync,
@@ -65,7 +42,7 @@ export function deriveStorage(d: Derivation): Storage {
     undoBytes: undoBytes(d),
     undoMs: Math.max(UNDO_HOURS_MIN, settings.number('autopurge.purgeInterval')) * HOUR_MS,
     historyBytes: historyBytes(d),
-    featureLevelMax: featureLevelMax(d),
+    featureLevelMax: settings.numberIfSet('quoll.maxFeatureLevel'),
     enforceQuota: settings.boolean('enforceQuota'),
     extendedTypesEnabled: settings.boolean('extendedTypesEnabled'),
     containers: {
@@ -96,16 +73,11 @@ function snapSizeLimitBytes(d: Derivation): number {
   return SNAP_SIZE_DEFAULT_KIB * 1024;
 }
 
-function featureLevelMax({ settings }: Derivation): number | null {
-  const value = settings.get('quoll.maxFeatureLevel')?.value;
-  return typeof value === 'number' ? value : null;
-}
-
 /** Dynamic observers and servers inside another program are disposable, or short of space. */
 function undoBytes(d: Derivation): number | null {
   const key = 'quoll.undoBytes';
-  const value = d.settings.get(key)?.value;
-  if (typeof value === 'number') return value;
+  const value = d.settings.numberIfSet(key);
+  if (value !== null) return value;
   if (!d.isInProcess && d.settings.words('gossip.join').length === 0) return null;
   noteDerived(d, key, '0');
   return 0;
@@ -113,8 +85,8 @@ function undoBytes(d: Derivation): number | null {
 
 function historyBytes(d: Derivation): number {
   const key = 'quoll.historyBytes';
-  const value = d.settings.get(key)?.value;
-  if (typeof value === 'number') return value === 0 ? 0 : raised(d, key, HISTORY_BYTES_MIN);
+  const value = d.settings.numberIfSet(key);
+  if (value !== null) return value === 0 ? 0 : raised(d, key, HISTORY_BYTES_MIN);
   const share = Math.min(HISTORY_DEFAULT_BYTES, Math.floor(d.memoryBytes / HISTORY_MEMORY_DIVISOR));
   noteDerived(d, key, String(share));
   return share;

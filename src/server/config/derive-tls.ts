@@ -1,9 +1,10 @@
 import type { ClientAddress } from '../../common/protocol/server-line.ts';
 import type { ClientTlsConfig, StoreConfig, TlsConfig } from '../security/tls/config.ts';
-import { type Derivation, noteDerived, report, wordOf } from './derivation.ts';
+import { type Derivation, noteDerived, report } from './derivation.ts';
 import { withoutBrackets } from './derive-network.ts';
 import type { OwnServer } from './own-server.ts';
 import { type ConfigProblem, formatSource } from './problem.ts';
+import type { TextKey } from './settings.ts';
 
 const PORT = 'secureClientPort';
 const ADDRESS = 'secureClientPortAddress';
@@ -17,12 +18,15 @@ const CLIENT_STORES = [
   'ssl.client.keyStore.location',
   'ssl.context.supplier.class',
 ];
+type Prefix = 'ssl' | 'ssl.quorum';
+type StoreOf<K> = K extends `${infer Store}.location` ? Store : never;
+
 const PROTOCOLS = ['TLSv1.2', 'TLSv1.3'] as const;
 export const HANDSHAKES_DEFAULT = 4_096;
 
 export function deriveClientTls(d: Derivation, own: OwnServer | null): ClientTlsConfig | null {
   const { settings } = d;
-  const hasKey = settings.get(PORT) !== undefined;
+  const hasKey = settings.has(PORT);
   const hasPort = hasKey || own?.secureClient !== undefined;
   const isUnified = settings.boolean(UNIFICATION);
   if (keepsSecurePortClosed(d, own)) {
@@ -41,16 +45,16 @@ export function deriveClientTls(d: Derivation, own: OwnServer | null): ClientTls
   }
   const tls = deriveTls(d, 'ssl', hasKey ? PORT : hasPort && own ? own.name : UNIFICATION);
   if (tls === null) return null;
-  if ((settings.text('ssl.authProvider') ?? 'x509') !== 'x509') {
+  if ((settings.get('ssl.authProvider')?.text || 'x509') !== 'x509') {
     report(d, 'error', 'ssl.authProvider', 'only x509 is supported; remove the key');
   }
-  const isClosed = hasPort && settings.get('clientPort') === undefined && own?.client == null;
+  const isClosed = hasPort && !settings.has('clientPort') && own?.client == null;
   if (isClosed) noteDerived(d, 'clientPort', '(none)');
   const limit = settings.number('netty.server.outstandingHandshake.limit');
   return {
     ...tls,
     securePort: hasPort ? securePortOf(d, own) : null,
-    hasPortKey: { plaintext: settings.get('clientPort') !== undefined, secure: hasKey },
+    hasPortKey: { plaintext: settings.has('clientPort'), secure: hasKey },
     clientPortMode: isClosed ? 'closed' : isUnified ? 'unified' : 'plaintext',
     handshakesMax: limit > 0 ? limit : HANDSHAKES_DEFAULT,
     superUser: settings.text('X509AuthenticationProvider.superUser') ?? null,
@@ -62,11 +66,11 @@ export function deriveClientTls(d: Derivation, own: OwnServer | null): ClientTls
  * when it has no key store. That port must be named too, so that plaintext is never a fallback.
  */
 export function keepsSecurePortClosed({ settings }: Derivation, own: OwnServer | null): boolean {
-  const isSet = (key: string): boolean => settings.text(key) !== undefined;
+  const isSet = (key: string): boolean => Boolean(settings.get(key)?.text);
   if (settings.boolean(UNIFICATION)) return false;
-  const secure = settings.get(PORT)?.value;
-  if (secure !== undefined) {
-    const plaintext = [settings.get('clientPort')?.value, own?.client?.port];
+  const secure = settings.numberIfSet(PORT);
+  if (secure !== null) {
+    const plaintext = [settings.numberIfSet('clientPort') ?? undefined, own?.client?.port];
     // Otherwise the port that is meant for TLS would serve plaintext.
     const isDistinct = secure === 0 || !plaintext.includes(secure);
     return plaintext.some((port) => port !== undefined) && isDistinct && !CLIENT_STORES.some(isSet);
@@ -84,7 +88,7 @@ function securePortOf(d: Derivation, own: OwnServer | null): ClientAddress {
   const overrides = (key: string): boolean =>
     !['default', 'file'].includes(settings.sourceOf(key).kind);
   const port = overrides(PORT) ? settings.number(PORT) : line.port;
-  if ((settings.get(PORT)?.value ?? port) !== port) {
+  if ((settings.numberIfSet(PORT) ?? port) !== port) {
     const severity = settings.boolean('reconfigEnabled') ? 'warning' : 'error';
     report(d, severity, PORT, `contradicts the TLS port ${port} of ${own.name}: remove one`);
   }
@@ -101,16 +105,12 @@ function secureHost({ settings }: Derivation): string | undefined {
 }
 
 /** Reads one set of TLS keys for the key `enabledBy`. Null: an error was reported. */
-export function deriveTls(
-  d: Derivation,
-  prefix: 'ssl' | 'ssl.quorum',
-  enabledBy: string,
-): TlsConfig | null {
+export function deriveTls(d: Derivation, prefix: Prefix, enabledBy: string): TlsConfig | null {
   const { settings } = d;
   const keyStore = storeOf(d, `${prefix}.keyStore`);
   const commonTrust = storeOf(d, `${prefix}.trustStore`);
   const trustStore = storeOf(d, `${prefix}.server.trustStore`) ?? commonTrust;
-  const clientAuth = wordOf(d, `${prefix}.clientAuth`, ['none', 'want', 'need']);
+  const clientAuth = settings.word(`${prefix}.clientAuth`);
   if (keyStore === null) {
     const message = `requires ${prefix}.keyStore.location; quoll certs creates certificates`;
     report(d, 'error', enabledBy, message);
@@ -122,7 +122,7 @@ export function deriveTls(
   }
   refuseUnsupported(d, prefix);
   const callerCheck = settings.get(`${prefix}.clientHostnameVerification`)?.value;
-  const outgoingKey = storeOf(d, `${prefix}.client.keyStore`);
+  const outgoingKey = storeOf(d, 'ssl.quorum.client.keyStore');
   const differs = prefix === 'ssl.quorum' && (outgoingKey !== null || trustStore !== commonTrust);
   return {
     prefix,
@@ -131,7 +131,7 @@ export function deriveTls(
     outgoing: differs ? { keyStore: outgoingKey ?? keyStore, trustStore: commonTrust } : undefined,
     clientAuth,
     protocols: protocolsOf(d, prefix),
-    cipherSuites: listOf(d, `${prefix}.ciphersuites`),
+    cipherSuites: d.settings.words(`${prefix}.ciphersuites`),
     verifiesCallerHost:
       settings.boolean(`${prefix}.hostnameVerification`) &&
       (callerCheck ?? prefix === 'ssl.quorum') === true,
@@ -159,13 +159,13 @@ export function deriveMetricsTls(d: Derivation): TlsConfig | string {
     trustStore,
     clientAuth: needs ? 'need' : wants ? 'want' : 'none',
     protocols,
-    cipherSuites: listOf(d, `${prefix}.ciphersuites`),
+    cipherSuites: d.settings.words(`${prefix}.ciphersuites`),
     verifiesCallerHost: false,
   };
 }
 
-function storeOf({ settings }: Derivation, name: string): StoreConfig | null {
-  const key = `${name}.location`;
+function storeOf({ settings }: Derivation, name: StoreOf<TextKey>): StoreConfig | null {
+  const key = `${name}.location` as const;
   const path = settings.text(key);
   if (path === undefined) return null;
   return {
@@ -181,16 +181,19 @@ function refuseUnsupported(d: Derivation, prefix: string): void {
   for (const key of [`${prefix}.crl`, `${prefix}.ocsp`]) {
     const message =
       'revocation checks are not supported; remove the key and use short-lived certificates';
-    if (d.settings.boolean(key)) report(d, 'error', key, message);
+    if (d.settings.get(key)?.value === true) report(d, 'error', key, message);
   }
   const supplier = `${prefix}.context.supplier.class`;
-  if (d.settings.text(supplier) === undefined) return;
+  if (!d.settings.get(supplier)?.text) return;
   report(d, 'error', supplier, 'Quoll cannot load Java classes; use key store files');
 }
 
-function protocolsOf(d: Derivation, prefix: string): TlsConfig['protocols'] {
-  const key = `${prefix}.enabledProtocols`;
-  const listed = listOf(d, key);
+function protocolsOf(
+  d: Derivation,
+  prefix: Prefix | 'metricsProvider.ssl',
+): TlsConfig['protocols'] {
+  const key = `${prefix}.enabledProtocols` as const;
+  const listed = d.settings.words(key);
   if (listed.length === 0) {
     return d.settings.get(`${prefix}.protocol`)?.value === 'TLSv1.3' ? ['TLSv1.3'] : PROTOCOLS;
   }
@@ -200,8 +203,4 @@ function protocolsOf(d: Derivation, prefix: string): TlsConfig['protocols'] {
     report(d, severity, key, 'only TLSv1.2 and TLSv1.3 are supported');
   }
   return protocols;
-}
-
-function listOf({ settings }: Derivation, key: string): readonly string[] {
-  return settings.get(key) === undefined ? [] : settings.words(key);
 }

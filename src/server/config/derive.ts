@@ -1,5 +1,4 @@
 import type { Derivation, DerivedText } from './derivation.ts';
-import { wordOf } from './derivation.ts';
 import { deriveArchive } from './derive-archive.ts';
 import { deriveEnsemble, deriveEnsembleSettings } from './derive-ensemble.ts';
 import { deriveGossip, deriveKeyFile, derivePeersOnLoopback } from './derive-gossip.ts';
@@ -14,16 +13,13 @@ import { checkClientAddress } from './ensemble-checks.ts';
 import type { HttpConfig } from './http-config.ts';
 import type { ConfigProblem } from './problem.ts';
 import { ignoredSecurityKeys } from './security-keys.ts';
-import type { LogFormat, LogLevel, ServerConfig } from './server-config.ts';
+import type { ServerConfig } from './server-config.ts';
 import type { Settings } from './settings.ts';
 
 export interface Derived {
   readonly config: ServerConfig;
   readonly derived: ReadonlyMap<string, DerivedText>;
 }
-
-const LOG_LEVELS: readonly LogLevel[] = ['debug', 'info', 'warn', 'error'];
-const LOG_FORMATS: readonly LogFormat[] = ['auto', 'pretty', 'json'];
 
 /** Turns settings into a `ServerConfig`, and reports contradictions. */
 export function deriveConfig(
@@ -33,16 +29,7 @@ export function deriveConfig(
     Pick<ServerConfig, 'zkEnvAccessKeys' | 'unreadZkEnv'>,
   problems: ConfigProblem[],
 ): Derived {
-  const { memoryBytes, isInProcess, readFile, properties } = machine;
-  const d: Derivation = {
-    settings,
-    memoryBytes,
-    isInProcess,
-    readFile,
-    properties,
-    problems,
-    derived: new Map(),
-  };
+  const d: Derivation = { ...machine, settings, problems, derived: new Map() };
   const shared = deriveEnsembleSettings(d);
   const { ensemble, own, standaloneLine } = deriveEnsemble(d, shared);
   const clientTls = deriveClientTls(d, own);
@@ -70,8 +57,8 @@ export function deriveConfig(
     zkEnvAccessKeys: machine.zkEnvAccessKeys,
     unreadZkEnv: machine.unreadZkEnv,
     reconfigEnabled: settings.boolean('reconfigEnabled'),
-    logLevel: wordOf(d, 'quoll.logLevel', LOG_LEVELS),
-    logFormat: wordOf(d, 'quoll.logFormat', LOG_FORMATS),
+    logLevel: settings.word('quoll.logLevel'),
+    logFormat: settings.word('quoll.logFormat'),
   };
   checkClientAddress(d, config);
   return { config: deepFreeze(config), derived: d.derived };

@@ -40,10 +40,10 @@ export function checkServers(
 export function checkClientAddress(d: Derivation, config: ServerConfig): void {
   const key = 'clientPortAddress';
   const { ensemble, clientPortAddress: address = '' } = config;
-  if (ensemble === null || d.settings.get(key) === undefined || !isLoopbackHost(address)) return;
+  if (ensemble === null || !d.settings.has(key) || !isLoopbackHost(address)) return;
   const own = ensemble.servers.find(({ id }) => id === ensemble.serverId);
   // Beside a TLS port, a local plaintext port is deliberate.
-  if (d.settings.get('secureClientPort') !== undefined || own?.secureClient != null) return;
+  if (d.settings.has('secureClientPort') || own?.secureClient != null) return;
   const isLocal = (host: string): boolean =>
     isSpecialHost(host) || own?.addresses.some((one) => one.host === host) === true;
   if (ensemble.servers.every(({ addresses }) => addresses.some(({ host }) => isLocal(host))))

@@ -119,6 +119,12 @@ export function accepted(
   return row(name, type, defaultText, 'accepted', help, reason, extra);
 }
 
+/** Some groups of keys are read from the file only, and `quoll.NAME` needs no other prefix. */
+function propertyOf(name: string): string | null {
+  if (/^(gossip|metricsProvider|quorum\.auth)\./.test(name)) return null;
+  return /^quoll\.\w+$/.test(name) ? name : `zookeeper.${name}`;
+}
+
 function row(
   name: string,
   type: ValueType,
@@ -130,7 +136,7 @@ function row(
 ): ConfigKey {
   return {
     name,
-    property: `zookeeper.${name}`,
+    property: propertyOf(name),
     jvmOnly: false,
     type,
     default: defaultText,

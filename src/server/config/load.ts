@@ -1,3 +1,4 @@
+import { errorOf } from '../../common/base/error-of.ts';
 import { type ParsedProperties, parsePropertiesFile } from '../../common/base/properties.ts';
 import { type ConfigEntry, collect } from './collect.ts';
 import type { DerivedText } from './derivation.ts';
@@ -146,9 +147,8 @@ function readEntries(
   try {
     parsed = parsePropertiesFile(sources.readFile(path));
   } catch (error) {
-    const reason = error instanceof Error ? error.message : String(error);
     const source: SettingSource = namedBy?.source ?? { kind: 'default' };
-    const message = `cannot read the configuration file ${path}: ${reason}`;
+    const message = `cannot read the configuration file ${path}: ${errorOf(error).message}`;
     problems.push({ severity: 'error', source, key: namedBy?.name ?? null, message });
     return null;
   }

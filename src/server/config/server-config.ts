@@ -14,7 +14,12 @@ import type { Timeouts } from './timeouts.ts';
  * A server's validated configuration, with all defaults filled in and units in the field names. No
  * code below the command line parses configuration text.
  */
-export interface ServerConfig {
+export interface ServerConfig
+  extends ClientPortConfig,
+    SessionConfig,
+    LimitsConfig,
+    StorageConfig,
+    SecurityConfig {
   /** Null for a standalone server. */
   readonly ensemble: EnsembleConfig | null;
   /** The only server line of a standalone server, if it has one. */
@@ -27,7 +32,6 @@ export interface ServerConfig {
   readonly archive?: ArchiveConfig | null;
   readonly http: HttpConfig;
   readonly quorumTls: QuorumTlsConfig | null;
-  readonly quorumAuth: QuorumAuthConfig | null;
   /** Peers need a cluster key, a certificate or SASL credentials. */
   readonly authenticatesPeers: boolean;
   /** Any peer that can connect gets data: it has passed TLS or SASL, or `gossip.insecure` is set. */
@@ -36,6 +40,29 @@ export interface ServerConfig {
   readonly peersOnLoopback: boolean;
   /** The settings of a dynamic observer. */
   readonly join: JoinConfig;
+  /** Null: clients cannot use TLS. */
+  readonly clientTls: ClientTlsConfig | null;
+  /** The configuration names a TLS port for clients, but no key store. */
+  readonly isSecurePortClosed: boolean;
+
+  readonly timeouts: Timeouts;
+
+  readonly reconfigEnabled: boolean;
+
+  /** Unknown keys that may have protected something. */
+  readonly ignoredSecurityKeys: readonly string[];
+  /** Keys that control access, and that only ZooKeeper's zkEnv.sh sets. They have no effect. */
+  readonly zkEnvAccessKeys: readonly string[];
+  /** The path of a zkEnv.sh that exited early, so that its options are unknown. */
+  readonly unreadZkEnv?: string | undefined;
+  /** Tells commands whether their `--config` describes this server. Absent without a file. */
+  readonly fingerprint?: readonly string[];
+
+  readonly logLevel: LogLevel;
+  readonly logFormat: LogFormat;
+}
+
+export interface ClientPortConfig {
   /** 0 picks a free port. */
   readonly clientPort: number;
   /** An address of this host; undefined listens on all of them. */
@@ -46,32 +73,26 @@ export interface ServerConfig {
   readonly listenBacklog: number | undefined;
   /** Threads for the sockets and TLS of clients; with 0 the main thread does that work. */
   readonly ioThreads: number;
-  /** Null: clients cannot use TLS. */
-  readonly clientTls: ClientTlsConfig | null;
-  /** The configuration names a TLS port for clients, but no key store. */
-  readonly isSecurePortClosed: boolean;
+  /** The enabled four-letter words, with `*` expanded and those that are always on included. */
+  readonly fourLetterWhitelist: readonly string[];
+  readonly keeperExtensions: boolean;
+  readonly availabilityZone: string | null;
+  readonly multiRead: MultiReadLimits;
+  readonly maxIdentities: number;
+  /** Null: the share of the memory budget. */
+  readonly maxUnreadBytes: number | null;
+}
 
-  readonly dataDir: string;
-  /** Equal to `dataDir` unless the operator keeps the log on a disk of its own. */
-  readonly dataLogDir: string;
-  readonly latin1Directories: readonly Latin1Directory[];
-  /** False: a data directory that does not exist is an error, not a fresh start. */
-  readonly dataDirAutocreate: boolean;
-  /** Whether ZooKeeper's files in the data directories are taken over. */
-  readonly takeOver: 'false' | 'true' | 'preload';
-  /** A take-over that finds no ZooKeeper data may start an empty tree. */
-  readonly isFirstInstall: boolean;
-  /** A take-over only warns about a digest mismatch. */
-  readonly ignoresDigest: boolean;
-
+export interface SessionConfig {
   readonly tickTimeMs: number;
-  readonly timeouts: Timeouts;
-  readonly zooKeeperSessionPasswords: boolean;
   readonly minSessionTimeoutMs: number;
   readonly maxSessionTimeoutMs: number;
   /** A connection that has not opened a session after this long is closed. */
   readonly sessionlessTimeoutMs: number;
+  readonly zooKeeperSessionPasswords: boolean;
+}
 
+export interface LimitsConfig {
   /** Connections per client address; 0 is no limit. */
   readonly maxClientCnxns: number;
   /** Connections in all; 0 is no limit. */
@@ -84,10 +105,45 @@ export interface ServerConfig {
   readonly largeRequest: LargeRequestConfig;
   /** Bytes the tree may take; beyond it creates and sets are refused, deletes pass. */
   readonly maxTreeBytes: number;
+}
 
+export interface StorageConfig {
+  readonly dataDir: string;
+  /** Equal to `dataDir` unless the operator keeps the log on a disk of its own. */
+  readonly dataLogDir: string;
+  readonly latin1Directories: readonly Latin1Directory[];
+  /** False: a data directory that does not exist is an error, not a fresh start. */
+  readonly dataDirAutocreate: boolean;
+  /** Whether ZooKeeper's files in the data directories are taken over. */
+  readonly takeOver: 'false' | 'true' | 'preload';
+  /** A take-over that finds no ZooKeeper data may start an empty tree. */
+  readonly isFirstInstall: boolean;
+  /** A take-over only warns about a digest mismatch. */
+  readonly ignoresDigest: boolean;
+  /** False: answers do not wait for the disk, and a power cut loses acknowledged writes. */
+  readonly forceSync: boolean;
+  /** A write to the log that takes longer is logged and counted. */
+  readonly fsyncWarningThresholdMs: number;
+  /** Bytes of log after which a snapshot is written. */
+  readonly snapSizeLimitBytes: number;
+  /** Snapshots that purging leaves. */
+  readonly snapRetainCount: number;
+  /** False: old snapshots and logs stay forever. */
+  readonly purge: boolean;
+  /** Disk space for history beyond `snapRetainCount`; 0: none; null: a share of the volume. */
+  readonly undoBytes: number | null;
+  /** How far back that history should reach. */
+  readonly undoMs: number;
+  /** The size of the change history; 0: none is kept. */
+  readonly historyBytes: number;
+  /** `quoll.maxFeatureLevel`; null if it is not set. */
+  readonly featureLevelMax: number | null;
   readonly enforceQuota: boolean;
   readonly extendedTypesEnabled: boolean;
-  readonly reconfigEnabled: boolean;
+  readonly containers: ContainerConfig;
+}
+
+export interface SecurityConfig {
   readonly skipACL: boolean;
   /** `super:<base64 hash>`; undefined: no password makes a super user. */
   readonly superDigest: string | undefined;
@@ -101,6 +157,7 @@ export interface ServerConfig {
   readonly audit: { readonly file: string | null } | null;
   /** Null unless the server uses passwords from a JAAS file. */
   readonly jaas: JaasSource | null;
+  readonly quorumAuth: QuorumAuthConfig | null;
   /** Path of krb5.conf; null selects the library's default. */
   readonly krb5Config: string | null;
   /** Null if clients cannot authenticate by SASL. */
@@ -109,47 +166,6 @@ export interface ServerConfig {
   readonly saslEnabled: boolean;
   /** Whether an authProvider key names the x509 provider. */
   readonly hasX509Provider: boolean;
-
-  /** The enabled four-letter words, with `*` expanded and those that are always on included. */
-  readonly fourLetterWhitelist: readonly string[];
-  /** Unknown keys that may have protected something. */
-  readonly ignoredSecurityKeys: readonly string[];
-  /** Keys that control access, and that only ZooKeeper's zkEnv.sh sets. They have no effect. */
-  readonly zkEnvAccessKeys: readonly string[];
-  /** The path of a zkEnv.sh that exited early, so that its options are unknown. */
-  readonly unreadZkEnv?: string | undefined;
-  /** Tells commands whether their `--config` describes this server. Absent without a file. */
-  readonly fingerprint?: readonly string[];
-  readonly keeperExtensions: boolean;
-  readonly availabilityZone: string | null;
-  readonly maxIdentities: number;
-  /** Null: the share of the memory budget. */
-  readonly maxUnreadBytes: number | null;
-  readonly multiRead: MultiReadLimits;
-
-  /** False: answers do not wait for the disk, and a power cut loses acknowledged writes. */
-  readonly forceSync: boolean;
-  /** A write to the log that takes longer is logged and counted. */
-  readonly fsyncWarningThresholdMs: number;
-  /** Bytes of log after which a snapshot is written. */
-  readonly snapSizeLimitBytes: number;
-  /** The size of the change history; 0: none is kept. */
-  readonly historyBytes: number;
-  /** `quoll.maxFeatureLevel`; null if it is not set. */
-  readonly featureLevelMax: number | null;
-  /** Snapshots that purging leaves. */
-  readonly snapRetainCount: number;
-  /** False: old snapshots and logs stay forever. */
-  readonly purge: boolean;
-  /** Disk space for history beyond `snapRetainCount`; 0: none; null: a share of the volume. */
-  readonly undoBytes: number | null;
-  /** How far back that history should reach. */
-  readonly undoMs: number;
-
-  readonly containers: ContainerConfig;
-
-  readonly logLevel: LogLevel;
-  readonly logFormat: LogFormat;
 }
 
 /** The settings of a dynamic observer. It gets the rest from its ensemble. */

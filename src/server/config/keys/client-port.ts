@@ -76,21 +76,18 @@ export const clientPort: KeySection = {
       { kind: 'integer', min: 0, max: 16, unit: null },
       '0',
       'Threads that read, write and encrypt for client connections. With 0, the main thread does.',
-      { property: 'quoll.ioThreads' },
     ),
     honoured(
       'quoll.keeperExtensions',
       boolean,
       'true',
       "Serves ClickHouse Keeper's opcodes, handshakes and feature flags. With `false`, ClickHouse treats the server as ZooKeeper.",
-      { property: 'quoll.keeperExtensions' },
     ),
     honoured(
       'quoll.availabilityZone',
       text,
       null,
       'The data of `/keeper/availability_zone`, by which ClickHouse prefers a server in its own zone.',
-      { property: 'quoll.availabilityZone' },
     ),
     accepted(
       'clientTcpKeepAlive',
@@ -132,7 +129,6 @@ export const sessions: KeySection = {
       boolean,
       'false',
       'Gives new sessions the passwords that ZooKeeper derives from their ids, so that they survive `quoll export`. As in ZooKeeper, any client can then guess such a password, and take over or close the session. Existing sessions keep their passwords.',
-      { property: 'quoll.zookeeperSessionPasswords' },
     ),
     honoured(
       'nio.sessionlessCnxnTimeout',
@@ -216,14 +212,13 @@ export const limits: KeySection = {
       { kind: 'size', min: CLIENT_OUTPUT_BYTES_MIN, max: 1_099_511_627_776 },
       null,
       'Memory for the unread replies and watch events of all clients. Above it, reads that need more of it wait, and clients that have stopped reading are disconnected to make room for them. It also limits the size of one multiRead reply.',
-      { property: 'quoll.maxUnreadBytes', defaultNote: 'a sixteenth of the memory' },
+      { defaultNote: 'a sixteenth of the memory' },
     ),
     honoured(
       'quoll.maxIdentities',
       int(2),
       '64',
       'Maximum identities of one connection, including its address. Each slows its ACL checks.',
-      { property: 'quoll.maxIdentities' },
     ),
     honoured(
       'largeRequestThreshold',

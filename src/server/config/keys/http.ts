@@ -2,7 +2,6 @@ import {
   accepted,
   boolean,
   type ConfigKey,
-  fileKey,
   honoured,
   int,
   type KeySection,
@@ -22,7 +21,7 @@ const NO_WORKERS = 'metrics are collected when they are scraped';
 const optionalPort: ValueType = { kind: 'integer', min: -1, max: 65_535, unit: null };
 
 function metricsKey(name: string, type: ValueType, value: string | null, help: string): ConfigKey {
-  return honoured(`metricsProvider.ssl.${name}`, type, value, `Metrics port: ${help}`, fileKey);
+  return honoured(`metricsProvider.ssl.${name}`, type, value, `Metrics port: ${help}`);
 }
 
 const metricsTls: readonly ConfigKey[] = [
@@ -35,7 +34,6 @@ const metricsTls: readonly ConfigKey[] = [
       'PKCS12',
       `Metrics port: Format of the ${kind} store.`,
       'the format is detected by content',
-      fileKey,
     ),
   ]),
   metricsKey('need.client.auth', boolean, 'true', 'Requires a client certificate.'),
@@ -114,22 +112,19 @@ export const admin: KeySection = {
       text,
       DEFAULT_METRICS,
       `\`${PROMETHEUS_METRICS}\` opens the metrics port.`,
-      fileKey,
     ),
-    honoured('metricsProvider.httpHost', text, '0.0.0.0', 'Address of the metrics port.', fileKey),
+    honoured('metricsProvider.httpHost', text, '0.0.0.0', 'Address of the metrics port.'),
     honoured(
       'metricsProvider.httpPort',
       optionalPort,
       '7000',
       'A port that serves only /metrics. Setting the key opens it; -1 closes it.',
-      fileKey,
     ),
     honoured(
       'metricsProvider.httpsPort',
       optionalPort,
       '-1',
       'The same with TLS. httpPort then opens only if it is set; if both are equal, one port accepts both.',
-      fileKey,
     ),
     ...metricsTls,
     honoured(
@@ -150,7 +145,6 @@ export const admin: KeySection = {
       'true',
       'Exports JVM metrics.',
       'Quoll does not run on a JVM',
-      fileKey,
     ),
     accepted(
       'metricsProvider.numWorkerThreads',
@@ -158,7 +152,6 @@ export const admin: KeySection = {
       '1',
       'Metrics worker threads.',
       NO_WORKERS,
-      fileKey,
     ),
     accepted(
       'metricsProvider.maxQueueSize',
@@ -166,7 +159,6 @@ export const admin: KeySection = {
       '1000000',
       'Queue size of the metrics workers.',
       NO_WORKERS,
-      fileKey,
     ),
     accepted(
       'metricsProvider.workerShutdownTimeoutMs',
@@ -174,7 +166,6 @@ export const admin: KeySection = {
       '1000',
       'Shutdown timeout of the worker threads.',
       NO_WORKERS,
-      fileKey,
     ),
     accepted(
       'metricsProvider.<x>',
@@ -182,7 +173,6 @@ export const admin: KeySection = {
       null,
       'Settings of other metrics providers.',
       'Quoll exports only the Prometheus format',
-      fileKey,
     ),
   ],
 };

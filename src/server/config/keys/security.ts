@@ -106,7 +106,6 @@ export const security: KeySection = {
       text,
       null,
       'File for the audit log, as JSON lines. If unset, audit records go to the server log.',
-      { property: 'quoll.auditLogFile' },
     ),
     accepted(
       'audit.impl.class',

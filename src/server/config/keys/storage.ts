@@ -206,7 +206,6 @@ export const own: KeySection = {
       null,
       'Memory limit of the tree. Above it, writes that enlarge the tree are rejected.',
       {
-        property: 'quoll.maxTreeBytes',
         defaultNote: 'half of the memory of the machine or its cgroup, at most 32g',
       },
     ),
@@ -216,7 +215,6 @@ export const own: KeySection = {
       null,
       'Memory for the recent changes that change streams replay. 0 turns change streams off.',
       {
-        property: 'quoll.historyBytes',
         defaultNote: '1/32 of the memory of the machine or its cgroup, at most 32m',
       },
     ),
@@ -225,28 +223,24 @@ export const own: KeySection = {
       word('false', 'true', 'preload'),
       'false',
       '`true` takes over the data and sessions of a stopped ZooKeeper in the same directories. `preload` follows a running one until `quoll cutover`. No effect once the take-over is complete.',
-      { property: 'quoll.takeOver' },
     ),
     honoured(
       'quoll.firstInstall',
       boolean,
       'false',
       'Lets a take-over that finds no ZooKeeper data on any voter start an empty tree. It also lets the sample configuration of the packages start an empty tree on a machine that has taken-over data. Remove it after the first start.',
-      { property: 'quoll.firstInstall' },
     ),
     honoured(
       'quoll.ignoreDigest',
       boolean,
       'false',
       "Lets a take-over accept data that does not match the digest in ZooKeeper's files.",
-      { property: 'quoll.ignoreDigest' },
     ),
     honoured(
       'quoll.purge',
       boolean,
       'true',
       'Deletes snapshots and logs that are no longer needed, after each snapshot.',
-      { property: 'quoll.purge' },
     ),
     honoured(
       'quoll.undoBytes',
@@ -254,7 +248,6 @@ export const own: KeySection = {
       null,
       'Disk space for older log segments and snapshots, which `quoll log` and `quoll undo` read. They are deleted first when space is short. 0 keeps only what `autopurge.snapRetainCount` needs.',
       {
-        property: 'quoll.undoBytes',
         defaultNote:
           'a tenth of the volume, at most 8g, leaving a fifth free; 0 for test and embedded servers, dynamic observers, a tmpfs, and volumes of unknown size',
       },
@@ -264,14 +257,12 @@ export const own: KeySection = {
       word('debug', 'info', 'warn', 'error'),
       'info',
       'Minimum severity of log messages.',
-      { property: 'quoll.logLevel' },
     ),
     honoured(
       'quoll.logFormat',
       word('auto', 'pretty', 'json'),
       'auto',
       'Log format. `auto` selects `pretty` on a terminal and `json` otherwise.',
-      { property: 'quoll.logFormat' },
     ),
   ],
 };
