@@ -25,7 +25,7 @@ export function ambiguousPaths(
   });
 }
 
-export function refuseAmbiguousPaths(settings: Settings, keys?: readonly string[]): void {
+export function refuseAmbiguousPaths(settings: Settings, keys?: readonly TextKey[]): void {
   const [doubt] = ambiguousPaths(settings, keys);
   if (doubt !== undefined) throw new InvocationError(doubt);
 }

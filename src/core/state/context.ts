@@ -130,13 +130,10 @@ export class ApplyContext {
 
   /** Starts the next epoch, whose first zxid has counter 1. Does nothing if no epochs are left. */
   openEpoch(): void {
-    if (!this.hasEpochsLeft) return;
+    // The next epoch's zxids would exceed 2^53. That takes about 2 million elections.
+    if (this.zxid >= (EPOCHS_MAX - 1) * TWO_32) return;
     this.zxid = (Math.floor(this.zxid / TWO_32) + 1) * TWO_32;
     this.outcome.zxid = this.zxid;
-  }
-
-  get hasEpochsLeft(): boolean {
-    return this.zxid < (EPOCHS_MAX - 1) * TWO_32;
   }
 
   /** The row of a path in the command, or 0. */

@@ -270,9 +270,7 @@ describe('zxids and times', () => {
     expect(h.command({ kind: CommandKind.openEpoch, body }).zxid).toBe(EPOCH);
     expect(h.state.zxid).toBe(EPOCH);
     expect(c.create('/a').zxid).toBe(EPOCH + 1);
-    expect(h.state.hasEpochsLeft).toBe(true);
     h.state.zxid = 2 ** 53 - EPOCH;
-    expect(h.state.hasEpochsLeft).toBe(false);
     // The current epoch continues, because zxids above 2^53 are not exact.
     expect(h.command({ kind: CommandKind.openEpoch, body }).zxid).toBe(2 ** 53 - EPOCH);
   });

@@ -130,11 +130,6 @@ export class State {
     );
   }
 
-  /** False once the next epoch's zxids would exceed 2^53, after about 2 million elections. */
-  get hasEpochsLeft(): boolean {
-    return this.context.hasEpochsLeft;
-  }
-
   /** Approximate memory use, on and off the heap. */
   get bytesUsed(): number {
     const { tree, acls, sessions } = this;

@@ -10,10 +10,6 @@ export class SimProcess {
   isAlive = true;
   /** Time that handling an event takes: a slow machine has more of it. */
   eventCostUs = 0;
-  /** What becomes of an error that an event throws; by default it is the simulation's. */
-  onError: (error: unknown) => void = (error) => {
-    throw error;
-  };
   /** How often an event has found it idle. */
   wakeUps = 0;
   private paused = false;
@@ -77,11 +73,7 @@ export class SimProcess {
   private run(task: () => void): void {
     if (this.world.nowUs > this.busyUntilUs) this.wakeUps++;
     this.busyUntilUs = this.world.nowUs + this.eventCostUs;
-    try {
-      task();
-    } catch (error) {
-      this.onError(error);
-    }
+    task();
   }
 
   private awaken(): void {
