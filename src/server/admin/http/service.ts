@@ -62,7 +62,11 @@ function handle(app: App, request: IncomingMessage, response: ServerResponse): P
     // For HTTP/1.0 health checks, which send no Host.
     hostname: 'localhost',
     overrideGlobalObjects: false,
-    errorHandler: () => sendJson(response, badRequest('invalid URL or Host header'), 400),
+    errorHandler: () => {
+      const error = badRequest('invalid URL or Host header');
+      (request.socket as unknown as HttpSocket).noteError(error, true);
+      return sendJson(response, error, 400);
+    },
   })(request, response);
 }
 

@@ -10,7 +10,7 @@ import type { Secrets } from '../../../common/io/secrets.ts';
 import type { HandshakeChannel, PeerHandshake } from '../../../common/io/transport-security.ts';
 import type { Rollout } from '../../security/peers/config.ts';
 import { SaslRejectedError } from '../transport/auth-failure-tracker.ts';
-import { EncryptedStream } from '../transport/encrypted-stream.ts';
+import { EncryptedStream, type EncryptionFailure } from '../transport/encrypted-stream.ts';
 import { AUTH_MESSAGE, AuthMessageChannel } from '../transport/message-channel.ts';
 
 export interface AuthenticationOptions extends Rollout {
@@ -60,6 +60,7 @@ export function authenticatedNetwork(network: Network, options: AuthenticationOp
   };
 }
 
+const CORRUPT = 'a message was changed on its way; check the network';
 const CLOSED = 'the connection closed during the handshake; see the log of the peer';
 
 /** A connection between servers that runs the quorum authentication before it carries data. */
@@ -157,8 +158,17 @@ class AuthenticatedStream implements Stream, StreamHandler {
         return;
       }
       const { ciphers, secrets } = this.options;
-      const silent = { refusal: new Uint8Array(0), onFailure: () => {}, onClose: () => {} };
-      const context = { ciphers, secrets, keys: () => [key], ...silent };
+      const onFailure = (failure: EncryptionFailure): void => {
+        if (failure === 'corrupt') this.options.onFailure(this.remoteAddress, CORRUPT);
+      };
+      const events = { onFailure, onClose: () => {} };
+      const context = {
+        ciphers,
+        secrets,
+        keys: () => [key],
+        refusal: new Uint8Array(0),
+        ...events,
+      };
       this.encrypted = new EncryptedStream(this.raw, context, done === undefined ? null : key);
       done?.(null);
       this.encrypted.handler = this.handler;

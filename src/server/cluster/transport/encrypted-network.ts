@@ -23,6 +23,7 @@ const REFUSALS: Readonly<Record<EncryptionFailure, RefusalCode>> = {
   wrongKey: 'peer-wrong-key',
   refused: 'key-refused-by-peer',
   silent: 'key-unanswered',
+  corrupt: 'peer-invalid-frame',
 };
 
 export interface EncryptedNetworkOptions

@@ -217,7 +217,7 @@ describe('an encrypted connection', () => {
       });
       for (const bytes of way(records)) listener.stream.onData(bytes);
       expect(['hello', 'helloa']).toContain(listener.heard);
-      expect([listener.wire.isOver, listener.troubles]).toEqual([true, []]);
+      expect([listener.wire.isOver, listener.troubles]).toEqual([true, ['corrupt']]);
     }
   });
 

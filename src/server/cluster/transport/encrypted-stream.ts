@@ -14,7 +14,7 @@ const PURPOSE = new Uint8Array([...'quoll peers 1'].map((letter) => letter.charC
 const FROM_DIALLER = 1;
 const FROM_LISTENER = 2;
 
-/** Why a handshake failed. */
+/** Why a connection has failed. */
 export type EncryptionFailure =
   /** The dialler has no key, but this server requires one. */
   | 'plain'
@@ -23,7 +23,9 @@ export type EncryptionFailure =
   /** The listener rejected our key. */
   | 'refused'
   /** The listener closed the connection without replying, as a server without keys does. */
-  | 'silent';
+  | 'silent'
+  /** After the handshake, a record was changed, left out or repeated. */
+  | 'corrupt';
 
 /** What all streams of a network have in common. */
 export interface EncryptionContext {
@@ -282,7 +284,7 @@ export class EncryptedStream implements Stream, StreamHandler {
   private fail(failure: EncryptionFailure): void {
     this.isOver = true;
     // After the handshake, a failure means a broken connection, not a key mismatch.
-    if (!this.hasOpened) this.context.onFailure(failure, this.stream);
+    this.context.onFailure(this.hasOpened ? 'corrupt' : failure, this.stream);
     this.isKeyRejected = !this.hasOpened && failure === 'refused' && this.theirSalt !== null;
     this.stream.destroy();
   }

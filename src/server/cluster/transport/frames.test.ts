@@ -1,7 +1,10 @@
-import { expect, it } from 'vitest';
+import { expect, it, vi } from 'vitest';
 import { Writer } from '../../../common/base/writer.ts';
+import { silentLogger } from '../../../common/io/logger.ts';
+import { NodeChecksums } from '../../../common/io/node/checksums.ts';
 import { encodeMessage } from '../../../core/paxos/codec.ts';
-import { PASSING_BYTES_MAX } from './frames.ts';
+import { FrameStream, PASSING_BYTES_MAX, refusalFrame } from './frames.ts';
+import { peerTime } from './peer-timeouts.test-helper.ts';
 
 it('a frame with an entry is too long for the shared slab', () => {
   const [ballot, hash] = [{ round: 1, replica: 1 }, new Uint8Array(32)];
@@ -17,4 +20,21 @@ it('a frame with an entry is too long for the shared slab', () => {
     hash,
   });
   expect(writer.at).toBeGreaterThan(PASSING_BYTES_MAX);
+});
+
+it('a corrupt frame is a warning only after a valid one, which shows that a peer is calling', () => {
+  const logger = { ...silentLogger, info: vi.fn(), warn: vi.fn() };
+  const io = { checksums: new NodeChecksums(), ...peerTime(() => 0, logger) };
+  const valid = refusalFrame(io.checksums, 'text');
+  const corrupt = valid.map((byte, i) => byte ^ Number(i === valid.length - 1));
+  const receive = (remoteAddress: string, ...all: Uint8Array[]) => {
+    const stream = { remoteAddress, destroy: vi.fn() };
+    const frames = new FrameStream(stream, io, { onFrame: () => {}, onClose: () => {} });
+    for (const bytes of all) frames.onData(bytes);
+    expect(stream.destroy).toHaveBeenCalledOnce();
+  };
+  receive('10.0.0.1', corrupt);
+  receive('10.0.0.2', valid, corrupt);
+  expect(logger.info.mock.calls).toMatchObject([[{ from: '10.0.0.1' }, expect.any(String)]]);
+  expect(logger.warn.mock.calls).toMatchObject([[{ from: '10.0.0.2' }, expect.any(String)]]);
 });
