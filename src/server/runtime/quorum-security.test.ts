@@ -23,7 +23,7 @@ import { encodeOperatorRequest } from '../port/accept/operator-request.ts';
 import { pathBody, setBody } from '../port/server.test-helper.ts';
 import { EXPIRED, TestCa } from '../security/tls/certificates.test-helper.ts';
 import { TlsNetwork } from '../security/tls/tls-network.ts';
-import { RoleStart } from './startup/role-start.ts';
+import { RoleStart } from './startup/lifetime.ts';
 
 const JAAS = `QuorumServer { a.DigestLoginModule required user_peer="secret"; };
 Learner { a.DigestLoginModule required username="peer" password="secret"; };`;

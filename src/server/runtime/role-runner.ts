@@ -13,7 +13,7 @@ import { isFormatted } from '../storage/superblock/superblock.ts';
 import type { ClientListener } from './client-listener.ts';
 import { DataDirectory } from './disk/data-directory.ts';
 import { DISK_FULL_RETRY_MS } from './disk/policy.ts';
-import type { PreviousTree } from './instance/previous-tree.ts';
+import type { PreviousTree } from './previous-tree.ts';
 import { ReplicaInstance, type ReplicaInstanceOptions } from './instance/replica-instance.ts';
 import type { RoleIo } from './io.ts';
 import { genesisOf } from './roles/bootstrap.ts';

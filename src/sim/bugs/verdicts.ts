@@ -19,7 +19,7 @@ export const VERDICT_BUGS: readonly PlantedBug[] = [
     name: 'a follower is ready while it waits for a snapshot',
     breaks: READY,
     edits: [
-      edit('server/runtime/roles/availability.ts', 'if (this.lag.isBehind) return false;', ''),
+      edit('server/runtime/instance/availability.ts', 'if (this.lag.isBehind) return false;', ''),
     ],
   },
   {

@@ -6,7 +6,7 @@ import { answerLookups, SessionLookup } from '../../cluster/session-lookup.ts';
 import { asJson, PeerQuestions, takeJson } from '../../cluster/transport/questions.ts';
 import type { ServerContext } from '../../port/context.ts';
 import { MemberPeering } from '../roles/member-peering.ts';
-import type { Peering } from '../roles/peering.ts';
+import type { Peering } from './peering.ts';
 import { ReplicatedRole } from '../roles/replicated.ts';
 import type { ReplicaInputs } from './create-replica.ts';
 import { PeerStatusPoll } from './peer-status-poll.ts';

@@ -26,7 +26,7 @@ import type { NonMemberIdentities } from '../../cluster/transport/non-members.ts
 import { isDynamicObserver } from '../../cluster/transport/origin.ts';
 import type { PeerAddress, PeerConnections } from '../../cluster/transport/peers.ts';
 import type { Replica } from '../../replica/replica.ts';
-import type { PeeringOptions } from './peering.ts';
+import type { PeeringOptions } from '../instance/peering.ts';
 import type { ReplicatedRole } from './replicated.ts';
 
 export interface MemberPeeringOptions extends PeeringOptions {

@@ -26,7 +26,7 @@ import type { Replica } from '../../replica/replica.ts';
 import { refusedByPeers } from './join-refusals.ts';
 import { KnownPeers, type MemberPeeringOptions } from './known-peers.ts';
 import { NoLeaderReporter } from './no-leader-reporter.ts';
-import type { Peering } from './peering.ts';
+import type { Peering } from '../instance/peering.ts';
 import { SlownessMonitor } from './slowness.ts';
 import { UnsteadyFollowerDetector } from './unsteady-followers.ts';
 

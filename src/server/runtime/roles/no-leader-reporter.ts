@@ -7,7 +7,7 @@ import { type Diagnosis, diagnose } from '../../health/diagnosis.ts';
 import type { Condition } from '../../health/service-state.ts';
 import type { Replica } from '../../replica/replica.ts';
 import type { KnownPeers, MemberPeeringOptions } from './known-peers.ts';
-import { rejectedCredentials } from './rejected-credentials.ts';
+import { rejectedCredentials } from '../endpoint/rejected-credentials.ts';
 
 /** An election takes about a second. After this long without a leader, an operator must act. */
 const CHECKS_BEFORE_WARNING = checksIn('quorumCheck', 10_000);

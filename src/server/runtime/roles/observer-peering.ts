@@ -29,9 +29,9 @@ import { peerAddresses } from '../../cluster/voters.ts';
 import type { ServerConfig } from '../../config/server-config.ts';
 import type { Condition } from '../../health/service-state.ts';
 import type { Replica } from '../../replica/replica.ts';
-import { randomFraction } from '../context.ts';
+import { randomFraction } from '../instance/context.ts';
 import { refusedByPeers } from './join-refusals.ts';
-import type { Peering, PeeringOptions } from './peering.ts';
+import type { Peering, PeeringOptions } from '../instance/peering.ts';
 import type { ReplicatedRole } from './replicated.ts';
 import { SlownessMonitor } from './slowness.ts';
 

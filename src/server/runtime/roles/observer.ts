@@ -18,7 +18,7 @@ import type { Io } from '../io.ts';
 import { isEmpty } from '../startup/history.ts';
 import type { BootstrapResult } from './bootstrap.ts';
 import { ObserverPeering } from './observer-peering.ts';
-import type { Peering, PeeringOptions } from './peering.ts';
+import type { Peering, PeeringOptions } from '../instance/peering.ts';
 import { type Lasting, ReplicatedRole } from './replicated.ts';
 import type { Preparing, ServerRole } from './role.ts';
 

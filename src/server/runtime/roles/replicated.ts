@@ -12,11 +12,11 @@ import type { Recovered } from '../../datadir/recover.ts';
 import type { EventLoopTurn } from '../../replica/turn.ts';
 import type { Storage } from '../../storage/storage.ts';
 import type { Io } from '../io.ts';
-import { type Availability, EnsembleAvailability } from './availability.ts';
+import { type Availability, EnsembleAvailability } from '../instance/availability.ts';
 import { type BootstrapResult, persistBootstrap } from './bootstrap.ts';
-import type { Carried } from './carried.ts';
-import { notingNameFailures } from './name-failures.ts';
-import { createPeerIo } from './peer-io.ts';
+import type { Carried } from '../startup/carried.ts';
+import { notingNameFailures } from '../endpoint/name-failures.ts';
+import { createPeerIo } from '../endpoint/peer-io.ts';
 import type { InstanceParts } from './role.ts';
 
 export interface Lasting {

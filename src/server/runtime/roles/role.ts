@@ -12,9 +12,9 @@ import type { Storage } from '../../storage/storage.ts';
 import type { DiskFaultPolicy } from '../disk/policy.ts';
 import type { DirectoryContents } from '../startup/inspect.ts';
 import type { Preparation } from '../startup/plan-history.ts';
-import type { Availability } from './availability.ts';
-import type { Carried } from './carried.ts';
-import type { Peering, PeeringOptions } from './peering.ts';
+import type { Availability } from '../instance/availability.ts';
+import type { Carried } from '../startup/carried.ts';
+import type { Peering, PeeringOptions } from '../instance/peering.ts';
 
 export interface Preparing {
   readonly plan: Preparation;

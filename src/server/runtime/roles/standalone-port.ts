@@ -11,7 +11,7 @@ import { soleVoter } from '../../cluster/voters.ts';
 import type { ServerConfig } from '../../config/server-config.ts';
 import { lineageDirectory } from '../../datadir/set-aside.ts';
 import type { Platform, StartupResults, TestSettings } from '../io.ts';
-import { createPeerIo } from './peer-io.ts';
+import { createPeerIo } from '../endpoint/peer-io.ts';
 
 type StandalonePortIo = Platform &
   Pick<StartupResults, 'keyFile' | 'archiveKeys' | 'peerSecurity' | 'guardListeners'> &

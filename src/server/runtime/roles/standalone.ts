@@ -10,7 +10,7 @@ import type { Recovered } from '../../datadir/recover.ts';
 import { HEALTHY } from '../../health/service-state.ts';
 import { EventLoopTurn } from '../../replica/turn.ts';
 import type { Platform } from '../io.ts';
-import type { Availability } from './availability.ts';
+import type { Availability } from '../instance/availability.ts';
 import type { InstanceParts, Preparing, ServerRole } from './role.ts';
 import type { StandalonePort } from './standalone-port.ts';
 

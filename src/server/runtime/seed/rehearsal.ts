@@ -5,7 +5,7 @@ import type { TransportSecurity } from '../../../common/io/transport-security.ts
 import { isWildcardHost } from '../../../common/protocol/server-line.ts';
 import { quorumSockets } from '../../cluster/voters.ts';
 import type { ServerConfig } from '../../config/server-config.ts';
-import { type BindIo, isWaitingForName, waitToBindAgain } from '../roles/quorum-port.ts';
+import { type BindIo, isWaitingForName, waitToBindAgain } from '../endpoint/quorum-port.ts';
 import { QuorumPortError } from '../system-errors.ts';
 
 /**

@@ -1,11 +1,11 @@
 import { expect, it, vi } from 'vitest';
-import { silentLogger } from '../../common/io/logger.ts';
-import { NodeSecrets } from '../../common/io/node/crypto/secrets.ts';
-import { Op } from '../../common/protocol/constants.ts';
-import { loadConfig } from '../config/load.ts';
-import { HEALTHY, serviceState } from '../health/service-state.ts';
-import { Session } from '../port/keeper/keeper.test-helper.ts';
-import { TestServer } from '../port/test-server.test-helper.ts';
+import { silentLogger } from '../../../common/io/logger.ts';
+import { NodeSecrets } from '../../../common/io/node/crypto/secrets.ts';
+import { Op } from '../../../common/protocol/constants.ts';
+import { loadConfig } from '../../config/load.ts';
+import { HEALTHY, serviceState } from '../../health/service-state.ts';
+import { Session } from '../../port/keeper/keeper.test-helper.ts';
+import { TestServer } from '../../port/test-server.test-helper.ts';
 import { createContext } from './context.ts';
 
 const none = { readFile: () => '', environment: {}, definitions: [], flags: [] };

@@ -1,6 +1,6 @@
-import { sleep } from '../../../common/io/clock.ts';
-import type { Tree } from '../../../core/state/tree/tree.ts';
-import type { Platform } from '../io.ts';
+import { sleep } from '../../common/io/clock.ts';
+import type { Tree } from '../../core/state/tree/tree.ts';
+import type { Platform } from './io.ts';
 
 /** A smaller tree is not worth a full garbage collection, which also pauses a host program. */
 const COLLECTED_BYTES_MIN = 8_388_608;

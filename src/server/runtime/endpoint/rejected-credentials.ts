@@ -1,7 +1,7 @@
 import { quorumAddresses } from '../../cluster/admission/addresses.ts';
 import { codesWhere, REASONS, type ReasonCode } from '../../health/reasons.ts';
 import type { Condition } from '../../health/service-state.ts';
-import type { ReplicatedRole } from './replicated.ts';
+import type { ReplicatedRole } from '../roles/replicated.ts';
 
 const CODES = codesWhere((row) => row.rejected) as readonly ReasonCode[];
 
