@@ -190,7 +190,7 @@ describe('style', () => {
     expect(importCycles(folder)).toEqual([]);
   });
 
-  it.each(['server/cluster'])('has no loop among the folders of %s', (folder) => {
+  it.each(['server/cluster', 'server/runtime'])('has no loop among the folders of %s', (folder) => {
     // A file beside the folders is a part of its own, and so is a test or a helper.
     const partOf = (name: string): string =>
       /\.test(-helper)?\.ts$/.test(name) ? name : name.split('/').slice(0, 3).join('/');

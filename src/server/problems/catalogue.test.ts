@@ -47,7 +47,7 @@ const INDIRECT = [
   'server/cluster/transport/key-file.ts: this.purpose.plain',
   // The server restarts itself, and another message explains why.
   'server/runtime/server-process.ts: RESTARTING',
-  'server/runtime/startup/lifetime.ts: RESTARTING',
+  'server/runtime/roles/member.ts: RESTARTING',
 ];
 
 const CHART = new URL('../../../deploy/helm/quoll/', import.meta.url);

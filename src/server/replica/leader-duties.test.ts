@@ -58,16 +58,18 @@ class Bench {
       paxos: this.paxos,
       proposals: this.proposals,
       clock: this.clock,
-      peers: isReachable
-        ? {
-            ...NO_PEERS,
-            confirmReport: (to, { number, withheld }) =>
-              this.told.push(
-                [`report ${to} ${number}`, ...withheld.map(({ low }) => low)].join(' without '),
-              ),
-            sendReadIndex: (to, number, slot) => this.told.push(`index ${to} ${number} ${slot}`),
-          }
-        : NO_PEERS,
+      hasPeers: isReachable,
+      peers: () =>
+        isReachable
+          ? {
+              ...NO_PEERS,
+              confirmReport: (to, { number, withheld }) =>
+                this.told.push(
+                  [`report ${to} ${number}`, ...withheld.map(({ low }) => low)].join(' without '),
+                ),
+              sendReadIndex: (to, number, slot) => this.told.push(`index ${to} ${number} ${slot}`),
+            }
+          : NO_PEERS,
       sweepEveryMs: TICK_MS,
       serverId: SELF,
       firstNumber: FIRST_NUMBER,

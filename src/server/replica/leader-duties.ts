@@ -7,7 +7,7 @@ import { type AgeChange, SessionTracker } from '../../core/liveness/session-trac
 import { CommandKind } from '../../core/state/command.ts';
 import type { ApplyOutcome } from '../../core/state/outcome.ts';
 import type { State } from '../../core/state/state.ts';
-import { NO_PEERS, type PeerPort } from './peer-port.ts';
+import type { PeerPort } from './peer-port.ts';
 import type { ProposalQueue } from './pipeline/proposal-queue.ts';
 import {
   type Confirming,
@@ -46,7 +46,8 @@ export class LeaderDuties {
   private readonly paxos: Confirming;
   private readonly proposals: ProposalQueue;
   private readonly clock: Clock;
-  private readonly peers: PeerPort;
+  private readonly hasPeers: boolean;
+  private readonly peers: () => PeerPort;
   private readonly serverId: number;
   private readonly conversionCommand: Uint8Array | null;
   private readonly reports: LeaseConfirmationQueue;
@@ -71,7 +72,8 @@ export class LeaderDuties {
     paxos: Confirming;
     proposals: ProposalQueue;
     clock: Clock;
-    peers: PeerPort;
+    hasPeers: boolean;
+    peers: () => PeerPort;
     sweepEveryMs: number;
     serverId: number;
     /** Differs between instances, as for the outbox, so that earlier marks are ignored. */
@@ -83,6 +85,7 @@ export class LeaderDuties {
     this.paxos = options.paxos;
     this.proposals = options.proposals;
     this.clock = options.clock;
+    this.hasPeers = options.hasPeers;
     this.peers = options.peers;
     this.serverId = options.serverId;
     this.conversionCommand = options.conversionCommand;
@@ -119,7 +122,7 @@ export class LeaderDuties {
   startSessionTimers(): SessionExpiryQueue {
     this.hasBegun = this.startsAt !== null;
     this.startsAt = null;
-    const ensemble = { hasPeers: this.peers !== NO_PEERS, logsAges: !this.paxos.status.isAlone };
+    const ensemble = { hasPeers: this.hasPeers, logsAges: !this.paxos.status.isAlone };
     this.tracker.start(this.clock.monotonicMs(), ensemble);
     return this.expiry;
   }
@@ -174,7 +177,7 @@ export class LeaderDuties {
    * longest grant. A leader that is alone sends no reports, and sees its own sessions' activity.
    */
   allowForAttachment(outcome: ApplyOutcome, isLocal: boolean, nowMs: number): void {
-    if (this.peers === NO_PEERS || (isLocal && this.paxos.status.isAlone)) return;
+    if (!this.hasPeers || (isLocal && this.paxos.status.isAlone)) return;
     const { sessionHigh: high, sessionLow: low, generation, timeoutMs } = outcome;
     const grant = { generation, serial: 0, windowMs: timeoutMs * EXPIRY_SLACK };
     this.expiry.touch({ high, low, grant }, nowMs);
@@ -192,7 +195,7 @@ export class LeaderDuties {
   onReadIndexRequest(peer: number, number: number, isEndorsed = false): void {
     const slot = this.paxos.status.readIndex;
     if (isEndorsed && this.paxos.status.decidesWith(peer))
-      this.peers.sendReadIndex(peer, number, slot);
+      this.peers().sendReadIndex(peer, number, slot);
     else this.questions.push({ probe: this.paxos.confirm(), peer, number, slot });
   }
 
@@ -210,7 +213,7 @@ export class LeaderDuties {
       if (first.probe > confirmedProbe) break;
       questions.shift();
       if (first.peer === serverId) own.onReadIndex(first.number, first.slot);
-      else peers.sendReadIndex(first.peer, first.number, first.slot);
+      else peers().sendReadIndex(first.peer, first.number, first.slot);
     }
   }
 

@@ -21,7 +21,8 @@ export interface ReplicaOptions {
   readonly store: DurableStore;
   /** False while the disk is full. */
   readonly hasDiskSpace: () => boolean;
-  readonly peers: PeerPort;
+  /** False on a standalone server. */
+  readonly hasPeers: boolean;
   readonly clock: Clock;
   /** Shared with the peer connections, so that a turn's output is sent at its end. */
   readonly turn: EventLoopTurn;
@@ -44,8 +45,6 @@ export interface ReplicaOptions {
   readonly flags: number;
   /** When an append counts as slow, and what happens then. */
   readonly slowAppends: SlowAppends;
-  /** Looks up the identity of a non-member that follows this replica. */
-  readonly identityOf: IdentityOf;
   /** See `LeaderDuties`. */
   readonly conversionCommand: Uint8Array | null;
   /** The log can no longer be trusted: the process has to stop and recover from disk. */
@@ -60,10 +59,19 @@ export interface ReplicaOptions {
   readonly watchTuning?: WatchTuning | undefined;
   readonly onSoftQuota: (exceeded: ExceededQuota) => void;
   readonly audit?: OutcomeAudit | undefined;
-  /** Entries are decided, and about to be applied; their bytes may change then. */
-  readonly onDecided: (entries: readonly Entry[]) => void;
   /** Called between two slots, never in the middle of one: the place to begin a snapshot. */
   readonly onApplied: (entry: Entry) => void;
+}
+
+/** The replica's peers. Only a member has more than the port. */
+export interface ReplicaPeers {
+  readonly port: PeerPort;
+  /** Looks up the identity of a non-member that follows this replica. */
+  readonly identityOf?: IdentityOf;
+  /** Entries are decided, and about to be applied; their bytes may change then. */
+  readonly onDecided?: (entries: readonly Entry[]) => void;
+  /** See `PaxosOptions.onStuck`. */
+  readonly onStuck?: () => void;
 }
 
 /** What the client port must learn from the log. */

@@ -98,7 +98,7 @@ export class PeerInbox {
 
   onEndorsementRequest(from: number, ballot: Ballot, request: number): void {
     const { paxos, peers } = this.options;
-    if (paxos.status.endorses(ballot)) peers.endorse?.(from, ballot, request);
+    if (paxos.status.endorses(ballot)) peers().endorse?.(from, ballot, request);
   }
 
   onEndorsement(from: number, ballot: Ballot, request: number): void {

@@ -17,7 +17,6 @@ const PORTION_PAUSE_MS = 1_000;
 export class ContainerAndTtlReaper {
   private readonly replica: Replica;
   private readonly options: ContainerConfig;
-  private stopTimer: (() => void) | null = null;
   private cancelPortion: (() => void) | null = null;
   /** The remaining budget of removals. A fraction carries over to the next check. */
   private allowed = 0;
@@ -27,19 +26,19 @@ export class ContainerAndTtlReaper {
     this.options = options;
   }
 
-  start(): void {
-    const { checkIntervalMs } = this.options;
-    this.stopTimer = startTask(
-      this.replica.clock,
+  /** Returns the function that stops it. */
+  start(): () => void {
+    const { replica, options } = this;
+    const stop = startTask(
+      replica.clock,
       'containerCheck',
       () => this.check(),
-      checkIntervalMs,
+      options.checkIntervalMs,
     );
-  }
-
-  stop(): void {
-    this.stopTimer?.();
-    this.cancelPortion?.();
+    return () => {
+      stop();
+      this.cancelPortion?.();
+    };
   }
 
   private get mayPropose(): boolean {

@@ -9,9 +9,9 @@ type Needed = 'serverId' | 'state' | 'paxos' | 'store' | 'clock' | 'sessionIds' 
 export function testReplica(
   options: Pick<ReplicaOptions, Needed | 'onFatal'> & Partial<ReplicaOptions>,
 ): Replica {
-  return new Replica({
+  const replica = new Replica({
     isDynamic: false,
-    peers: NO_PEERS,
+    hasPeers: false,
     turn: new EventLoopTurn(options.clock),
     firstNumber: 0,
     messageNumberBase: 0,
@@ -22,12 +22,12 @@ export function testReplica(
     syncLimitMs: Number.POSITIVE_INFINITY,
     conversionCommand: null,
     hasDiskSpace: () => true,
-    identityOf: () => undefined,
     onDispute: () => {},
     onCorruptEntries: () => {},
     onSoftQuota: () => {},
-    onDecided: () => {},
     onApplied: () => {},
     ...options,
   });
+  replica.start({ port: NO_PEERS });
+  return replica;
 }

@@ -14,8 +14,9 @@ import { DigestCheck } from './digests/digest-check.ts';
 import { DigestHistory } from './digests/digest-history.ts';
 import { type Expiring, LeaderDuties } from './leader-duties.ts';
 import { LeaderTracker } from './leader-tracker.ts';
-import type { ClientPortEvents, ReplicaOptions } from './options.ts';
+import type { ClientPortEvents, ReplicaOptions, ReplicaPeers } from './options.ts';
 import { PeerInbox } from './peer-inbox.ts';
+import { NO_PEERS } from './peer-port.ts';
 import { Applier } from './pipeline/applier.ts';
 import { CommandEncoder } from './pipeline/command-encoder.ts';
 import { DecisionForecast } from './pipeline/decision-forecast.ts';
@@ -64,6 +65,7 @@ export class Replica {
   readonly liveness: LeaseDriver;
   /** Null until the client port exists. Until then, no connection is affected by an entry. */
   private clientPort: ClientPortEvents | null = null;
+  peers: ReplicaPeers = { port: NO_PEERS };
   private readonly options: ReplicaOptions;
   private readonly outbox: Outbox;
   private readonly proposals: ProposalQueue;
@@ -88,7 +90,7 @@ export class Replica {
   private onIdle: (() => void) | null = null;
 
   constructor(options: ReplicaOptions) {
-    const { serverId, state, paxos, clock, peers, flags, firstNumber, onFatal } = options;
+    const { serverId, state, paxos, clock, flags, firstNumber, onFatal } = options;
     this.options = options;
     this.readIndexes = new ReadIndexQueue(options.messageNumberBase);
     this.forecast = new DecisionForecast(clock);
@@ -118,7 +120,7 @@ export class Replica {
       isDynamic: options.isDynamic,
       state,
       paxos: paxos.status,
-      peers,
+      peers: () => this.peers.port,
       onFatal,
       onDispute: options.onDispute,
     });
@@ -142,6 +144,11 @@ export class Replica {
     this.writes = this.createWrites();
     const { hasDiskSpace } = options;
     this.runAhead = new StalledDiskRunAhead({ paxos, writes: this.writes, hasDiskSpace });
+  }
+
+  /** Starts the loop. The peer connections need the replica, so they are built after it. */
+  start(peers: ReplicaPeers): void {
+    this.peers = peers;
     this.carryOut();
     // Paxos may already know of decided entries. Applying them now would call back into an owner
     // that is still being constructed.
@@ -149,13 +156,14 @@ export class Replica {
   }
 
   private createLeaderDuties(): LeaderDuties {
-    const { serverId, peers, firstNumber, tickTimeMs, conversionCommand } = this.options;
+    const { serverId, hasPeers, firstNumber, tickTimeMs, conversionCommand } = this.options;
     return new LeaderDuties({
       serverId,
       state: this.state,
       paxos: this.paxos,
       clock: this.clock,
-      peers,
+      hasPeers,
+      peers: () => this.peers.port,
       firstNumber,
       proposals: this.proposals,
       sweepEveryMs: tickTimeMs / SWEEPS_PER_TICK,
@@ -172,7 +180,7 @@ export class Replica {
       proposals: this.proposals,
       groupCommit: this.groupCommit,
       stats: this.stats,
-      identityOf: this.options.identityOf,
+      identityOf: (id) => this.peers.identityOf?.(id),
       reconfigSyncMs: this.options.reconfigSyncMs,
       taggedBytesMin: this.options.taggedBytesMin,
     });
@@ -194,7 +202,7 @@ export class Replica {
     return {
       serverId: this.options.serverId,
       paxos: this.paxos,
-      peers: this.options.peers,
+      peers: () => this.peers.port,
       clock: this.clock,
       outbox: this.outbox,
       proposals: this.proposals,
@@ -562,7 +570,7 @@ export class Replica {
     this.forwarder.route();
     this.propose();
     this.carryOut();
-    this.options.peers.flush();
+    this.peers.port.flush();
     this.applier.run();
     this.reportIdle();
     this.timer.review();
@@ -583,16 +591,16 @@ export class Replica {
 
   /** Performs the output of Paxos. Decided entries are only queued for the applier. */
   private carryOut(): void {
-    const { options } = this;
+    const { options, peers } = this;
     const output = this.paxos.drain();
-    for (const { to, message } of output.sends) options.peers.send(to, message);
+    for (const { to, message } of output.sends) peers.port.send(to, message);
     const lastDecided = output.decided.at(-1);
     if (lastDecided !== undefined) {
       this.forecast.noteDecided(lastDecided.slot);
-      options.onDecided(output.decided);
+      peers.onDecided?.(output.decided);
     }
     this.applier.add(output.decided);
-    if (output.fetchFrom !== null) options.peers.fetch(output.fetchFrom);
+    if (output.fetchFrom !== null) peers.port.fetch(output.fetchFrom);
     if (output.corruptFrom !== null) options.onCorruptEntries(output.corruptFrom);
     this.leader.noteLeader();
     this.leadership.answerConfirmed(this.inbox);

@@ -23,7 +23,7 @@ import { encodeOperatorRequest } from '../port/accept/operator-request.ts';
 import { pathBody, setBody } from '../port/server.test-helper.ts';
 import { EXPIRED, TestCa } from '../security/tls/certificates.test-helper.ts';
 import { TlsNetwork } from '../security/tls/tls-network.ts';
-import { RoleStart } from './startup/lifetime.ts';
+import { Lifetime } from './startup/lifetime.ts';
 
 const JAAS = `QuorumServer { a.DigestLoginModule required user_peer="secret"; };
 Learner { a.DigestLoginModule required username="peer" password="secret"; };`;
@@ -97,7 +97,11 @@ const warns = (run: TestRun, text: string) => run.said.messages.some((one) => on
 
 it.each(['TLS', 'SASL'] as const)('enables %s by three rolling restarts', async (kind) => {
   // Only servers that other machines can reach warn of unauthenticated peers.
-  const exposed = vi.spyOn(RoleStart.prototype, 'exposesPeerPort').mockReturnValue(true);
+  const { warnIfUnencrypted } = Lifetime.prototype;
+  const exposed = vi.spyOn(Lifetime.prototype, 'warnIfUnencrypted');
+  exposed.mockImplementation(function (this: Lifetime) {
+    warnIfUnencrypted.call(this, true);
+  });
   onTestFinished(() => exposed.mockRestore());
   let stage: string[] = [];
   // With two voters, every write needs a server of each stage.

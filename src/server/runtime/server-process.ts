@@ -2,6 +2,7 @@ import { errorOf } from '../../common/base/error-of.ts';
 import { inTime, sleep } from '../../common/io/clock.ts';
 import { withResolvers } from '../../common/io/resolvers.ts';
 import { startTask } from '../../common/io/scheduler.ts';
+import { Scope } from '../../common/io/scope.ts';
 import { type ProcessSource, ProcessStatus } from '../admin/process-status.ts';
 import { withArchiveKeys } from '../archive/open.ts';
 import { LogPinClient } from '../cluster/catch-up/log-pin-client.ts';
@@ -17,7 +18,7 @@ import type { ServerConfig } from '../config/server-config.ts';
 import type { Expiring } from '../replica/leader-duties.ts';
 import { SaslService } from '../security/sasl/service.ts';
 import { ClientListener } from './client-listener.ts';
-import { PreviousTree } from './previous-tree.ts';
+import type { ReplicaInstance } from './instance/replica-instance.ts';
 import type { Io } from './io.ts';
 import { beginArchiveCommand } from './operator/begin-archive.ts';
 import { clientCommands } from './operator/clients.ts';
@@ -26,11 +27,11 @@ import { OperatorDispatcher } from './operator/dispatcher.ts';
 import { healthCommand } from './operator/health.ts';
 import { LineageCommands } from './operator/lineage-commands.ts';
 import { transferCommand } from './operator/transfer-leadership.ts';
-import type { RoleRunner } from './role-runner.ts';
-import type { Carried } from './startup/carried.ts';
+import { PreviousTree } from './previous-tree.ts';
+import { type Started, startRole } from './roles/start-role.ts';
 import { addSampledConditions } from './sampled-conditions.ts';
 import { checkPackagedDirectories } from './seed/packaged-directories.ts';
-import { startRole } from './startup/lifetime.ts';
+import type { Carried } from './startup/carried.ts';
 import { warnOfTemporaryVolumes } from './startup/volumes.ts';
 
 const SERVING_POLL_MS = 10;
@@ -59,7 +60,7 @@ export interface RunningServer {
   readonly done: Promise<Error | null>;
 }
 
-/** Owns the client and HTTP ports, the credentials and the status, and runs one role at a time. */
+/** Owns the client and HTTP ports, the credentials and the status, and has one `Lifetime` at a time. */
 export class ServerProcess implements RunningServer {
   private readonly ended = withResolvers<Error | null>();
   readonly done: Promise<Error | null> = this.ended.promise;
@@ -69,14 +70,15 @@ export class ServerProcess implements RunningServer {
   private readonly listener: ClientListener;
   private readonly lineage: LineageCommands;
   private readonly ending = new AbortController();
+  private readonly scope = new Scope();
   private readonly logPin: LogPinClient;
   private readonly previousTree = new PreviousTree();
   private installing: Promise<unknown> = Promise.resolve();
-  private runner: RoleRunner | null = null;
+  /** Null during a start. */
+  private current: Started | null = null;
   /** The start in progress. Never rejects. */
   private starting: Promise<unknown> = Promise.resolve();
   private httpOpened: Promise<void> | undefined;
-  private stopReloading: (() => void) | null = null;
   private isClosing = false;
 
   constructor(config: ServerConfig, io: Io) {
@@ -100,10 +102,17 @@ export class ServerProcess implements RunningServer {
       ...new ConnectionShedder(io, this.status).table,
       ...clientCommands(this.status),
       ...healthCommand(this.status),
-      ...transferCommand(() => this.runner?.instance?.member?.leaderTransfer ?? null),
-      ...beginArchiveCommand(() => this.runner?.instance?.archiver ?? null),
+      ...transferCommand(() => this.instance?.connected.member?.leaderTransfer ?? null),
+      ...beginArchiveCommand(() => this.instance?.archiver ?? null),
     });
     this.status.report(() => this.lineage.conditions);
+    this.scope.add(() => Promise.all([this.listener.close(), io.http?.close()]));
+    this.scope.add(() => this.logPin.end());
+    this.scope.own(this.lineage.setAsideWatch);
+  }
+
+  private get instance(): ReplicaInstance | null {
+    return this.current?.life.instance ?? null;
   }
 
   get address(): string {
@@ -131,18 +140,17 @@ export class ServerProcess implements RunningServer {
       const unusedData = await checkPackagedDirectories(this.config, this.io);
       this.status.sampler.add(() => unusedData);
       if (hasSecretFiles(this.config))
-        this.stopReloading = startTask(this.io.clock, 'secretReload', () => void this.reload());
+        this.scope.add(startTask(this.io.clock, 'secretReload', () => void this.reload()));
       const started = this.startRole(this.io);
       this.starting = started.catch(() => {});
       await started;
       this.listener.announce();
       this.io.audit?.start();
       this.closeOnFailure();
-      await this.listener.syncLocalAccess(this.runner?.disk);
+      await this.syncLocalAccess();
     } catch (error) {
       this.status.stop();
-      this.stopReloading?.();
-      await this.closePorts();
+      await this.scope.end();
       throw error;
     }
   }
@@ -153,9 +161,9 @@ export class ServerProcess implements RunningServer {
   }
 
   private async untilInSync(): Promise<boolean> {
-    // Each check looks the instance up, because a peer's snapshot replaces it.
+    // Each check looks the instance up, because a start over replaces it.
     const isInSync = (): boolean =>
-      this.status.phase === 'running' && this.runner?.instance?.isInSync === true;
+      this.status.phase === 'running' && this.instance?.isInSync === true;
     while (!this.ending.signal.aborted && !isInSync()) await sleep(this.io.clock, SERVING_POLL_MS);
     return isInSync();
   }
@@ -171,12 +179,13 @@ export class ServerProcess implements RunningServer {
   }
 
   expireSession(high: number, low: number): Expiring {
-    return this.runner?.instance?.expireSession(high, low) ?? 'notLeading';
+    return this.status.instance?.replica.expireSession(high, low) ?? 'notLeading';
   }
 
   startOver(request: StartOverRequest | SnapshotInstall): Promise<void> {
-    const instance = this.runner?.instance;
-    return instance?.startOver(request) ?? Promise.reject(new Error('the server is restarting'));
+    return (
+      this.instance?.startOver(request) ?? Promise.reject(new Error('the server is restarting'))
+    );
   }
 
   close(): Promise<void> {
@@ -191,7 +200,7 @@ export class ServerProcess implements RunningServer {
     const failure = await this.shutDown().then(() => null, errorOf);
     await this.io.audit?.stop();
     // The instance may have failed before the shutdown began.
-    this.end(this.runner?.instance?.failure ?? cause ?? failure ?? this.io.failed?.reason ?? null);
+    this.end(this.instance?.failure ?? cause ?? failure ?? this.io.failed?.reason ?? null);
   }
 
   /** The log is intact, so the server can still hand over its leadership and write a snapshot. */
@@ -222,7 +231,7 @@ export class ServerProcess implements RunningServer {
     carried: Carried | null = null,
   ): Promise<void> {
     const { status, listener, logPin, previousTree } = this;
-    this.runner = await startRole(
+    this.current = await startRole(
       config,
       io,
       {
@@ -231,7 +240,6 @@ export class ServerProcess implements RunningServer {
         logPin,
         previousTree,
         lineage: this.lineage,
-        ending: this.ending.signal,
         openHttp: async () => {
           this.httpOpened ??= io.http?.open(status);
           await this.httpOpened;
@@ -242,8 +250,8 @@ export class ServerProcess implements RunningServer {
       },
       carried,
     );
-    // The first instance may have failed already.
-    if (status.phase === 'stopped') this.runner.stopTimers();
+    // The instance may have failed already.
+    if (status.phase === 'stopped') void this.current.life.scope.end();
   }
 
   /** `quiesced` resolves when the instance has stopped serving and writing. */
@@ -251,49 +259,45 @@ export class ServerProcess implements RunningServer {
     request: StartOverRequest | SnapshotInstall,
     quiesced: Promise<void>,
   ): Promise<void> {
-    if ('install' in request) return this.install(quiesced.then(request.install));
+    if ('install' in request) {
+      const installed = quiesced.then(request.install).then(() => {});
+      this.installing = Promise.allSettled([installed]);
+      this.startNext(Promise.all([this.starting, this.installing]).then(() => this.resume()));
+      return installed;
+    }
     this.io.logger.warn({ reason: request.reason }, RESTARTING);
     this.logPin.end();
     const stopped = Promise.all([this.starting, quiesced]).then(() => this.stopRole('starting'));
     const changed = stopped.then(request.change);
-    this.starting = stopped
-      .then(() => Promise.allSettled([changed]))
-      .then(() => this.startAgain())
-      .catch((error: unknown) => this.startFailed(error));
+    this.startNext(stopped.then(() => Promise.allSettled([changed])).then(() => this.startAgain()));
     return changed;
   }
 
-  private async install(installed: Promise<unknown>): Promise<void> {
-    this.installing = Promise.allSettled([installed]);
-    this.starting = Promise.all([this.starting, this.installing])
-      .then(async () => {
-        this.io.logger.info({}, 'restarting the replica from the received snapshot');
-        const config = this.runner?.role.isDynamic ? this.config : this.runner?.config;
-        const carried = this.runner?.role.carry();
-        await this.stopRole('installing-snapshot');
-        if (this.ending.signal.aborted) return;
-        await this.startRole(
-          { ...this.io, stopped: this.ending.signal, waitsForSpace: true },
-          config,
-          carried,
-        );
-      })
-      .catch((error: unknown) => this.startFailed(error));
-    await installed;
+  private startNext(started: Promise<void>): void {
+    this.starting = started.catch((error: unknown) => {
+      if (error !== this.ending.signal.reason) this.end(errorOf(error));
+    });
   }
 
-  private startFailed(error: unknown): void {
-    if (error !== this.ending.signal.reason) this.end(errorOf(error));
-  }
-
-  private async stopRole(phase: 'starting' | 'installing-snapshot'): Promise<void> {
-    const { runner, status } = this;
-    this.runner = null;
+  /** Returns what a start from a peer's snapshot needs. */
+  private async stopRole(phase: 'starting' | 'installing-snapshot') {
+    const { current, instance, status } = this;
+    const next = { config: current?.life.config, carried: current?.carry() };
+    this.current = null;
     if (status.instance !== null) this.previousTree.note(status.instance.replica.state.tree);
     status.detach(phase);
-    await runner?.abandon();
+    await current?.life.abandon();
     // After a failed write, only another process may touch the directory.
-    if (runner?.instance?.failure != null) throw runner.instance.failure;
+    if (instance?.failure != null) throw instance.failure;
+    return next;
+  }
+
+  /** The server has been running, so it waits for disk space instead of exiting. */
+  private async resume(): Promise<void> {
+    this.io.logger.info({}, 'restarting the replica from the received snapshot');
+    const { config, carried } = await this.stopRole('installing-snapshot');
+    const io = { ...this.io, stopped: this.ending.signal, waitsForSpace: true };
+    if (!io.stopped.aborted) await this.startRole(io, config, carried);
   }
 
   private async startAgain(): Promise<void> {
@@ -307,34 +311,32 @@ export class ServerProcess implements RunningServer {
       return;
     }
     await this.startRole({ ...this.io, stopped: signal });
-    await this.listener.syncLocalAccess(this.runner?.disk);
+    await this.syncLocalAccess();
+  }
+
+  /** Storage's disk may give the file the space of the history. */
+  private syncLocalAccess(): Promise<void> {
+    return this.listener.syncLocalAccess(this.current?.life.directory.storage?.disk);
   }
 
   private async shutDown(): Promise<void> {
     try {
-      if ((await inTime(this.io.clock, INSTALL_MS_MAX, this.installing)) === null)
-        return await this.runner?.close();
+      const isStuck = (await inTime(this.io.clock, INSTALL_MS_MAX, this.installing)) === null;
       // An instance that has just started may start over again.
-      for (let awaited: unknown; awaited !== this.starting; await awaited) awaited = this.starting;
-      await this.runner?.close();
-      await this.starting;
+      for (let awaited: unknown; !isStuck && awaited !== this.starting; await awaited)
+        awaited = this.starting;
+      await this.current?.life.shutDown();
     } finally {
-      await this.closePorts();
+      await this.scope.end();
     }
-  }
-
-  private async closePorts(): Promise<void> {
-    this.logPin.end();
-    this.lineage.setAsideWatch.stop();
-    await Promise.all([this.listener.close(), this.io.http?.close()]);
   }
 
   private end(error: Error | null): void {
     this.ending.abort();
     this.status.stop();
-    this.stopReloading?.();
-    this.runner?.stopTimers();
-    void Promise.all([this.closePorts(), this.io.audit?.stop()]).then(() =>
+    // Not awaited, because the disk may be what has failed.
+    void this.current?.life.scope.end();
+    void Promise.all([this.scope.end(), this.io.audit?.stop()]).then(() =>
       this.ended.resolve(error),
     );
   }

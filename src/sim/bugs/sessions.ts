@@ -57,8 +57,8 @@ function onlyReturnPaths(isOnItsSide: string): Edit[] {
     ),
     edit(
       'server/replica/replica.ts',
-      'options.peers.send(to, message);',
-      'if (!this.isCutFrom(to)) options.peers.send(to, message);',
+      'peers.port.send(to, message);',
+      'if (!this.isCutFrom(to)) peers.port.send(to, message);',
     ),
   ];
 }

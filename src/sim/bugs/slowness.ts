@@ -7,7 +7,7 @@ export const SLOWNESS_BUGS: readonly PlantedBug[] = [
   {
     ...common,
     name: 'only whole messages show that a peer is alive',
-    edits: [edit('server/cluster/transport/peers.ts', 'this.replica?.inbox.onBytes(id);', '')],
+    edits: [edit('server/cluster/transport/peers.ts', 'this.replica.inbox.onBytes(id);', '')],
     isFast: true,
   },
   {

@@ -27,25 +27,26 @@ const LIES_ABOUT_THE_LOG = [
 const CONNECTIONS_STAY = [
   edit(
     'server/runtime/instance/replica-instance.ts',
-    'private async stopForRestart(): Promise<void> {\n    this.clientPort.quiesce();',
+    'private async stopForRestart(): Promise<void> {\n    this.clients.port.quiesce();',
     `private async stopForRestart(): Promise<void> {
-    const { listener } = this.options;
-    listener.kept = [...this.clientPort.context.connections].filter(({ attachment }) => attachment);
-    for (const connection of listener.kept) this.clientPort.context.connections.delete(connection);`,
+    const { listener } = this.core.options;
+    const { connections } = this.clients.context;
+    listener.kept = [...connections].filter(({ attachment }) => attachment);
+    for (const connection of listener.kept) connections.delete(connection);`,
   ),
   edit(
     'server/runtime/instance/replica-instance.ts',
-    'this.peering?.start(this.replica, config, this.gossip);',
-    `for (const connection of listener.kept ?? []) {
+    'gossip?.start();',
+    `for (const connection of options.listener.kept ?? []) {
       const { attachment } = connection;
-      connection.context = this.clientPort.context;
+      connection.context = this.clients.context;
       connection.watched = new connection.watched.constructor();
       connection.context.connections.add(connection);
       const { high, low } = attachment;
-      this.replica.sessions.attachments.set(high, low, attachment);
-      attachment.lease = this.replica.expiry.get(high, low) ?? attachment.lease;
+      replica.sessions.attachments.set(high, low, attachment);
+      attachment.lease = replica.expiry.get(high, low) ?? attachment.lease;
     }
-    this.peering?.start(this.replica, config, this.gossip);`,
+    gossip?.start();`,
   ),
 ];
 
@@ -102,7 +103,7 @@ export const STORAGE_BUGS: readonly PlantedBug[] = [
     breaks: "a wiped server is a new member; Michael et al., DISC'17",
     edits: [
       edit(
-        'server/runtime/roles/member.ts',
+        'server/runtime/roles/member-port.ts',
         'const fresh = secrets.randomBytes(16);',
         'const fresh = new Uint8Array(16).fill(config.serverId);',
       ),

@@ -5,6 +5,7 @@ import type { SimClock } from '../../common/io/memory/clock.ts';
 import { SimDisk } from '../../common/io/memory/disk.ts';
 import type { Peer } from '../../common/io/network.ts';
 import { NodeChecksums } from '../../common/io/node/checksums.ts';
+import { Scope } from '../../common/io/scope.ts';
 import { Op } from '../../common/protocol/constants.ts';
 import type { NamedServer } from '../../common/protocol/ensemble-text.ts';
 import { parseServerLine } from '../../common/protocol/server-line.ts';
@@ -66,6 +67,7 @@ export class LineageServer {
   private starts = 0;
   private answer: (hello: Hello, frames: unknown) => void = () => {};
   /** Lineage has asked for it, and the server has not stopped yet. */
+  private scope = new Scope();
   private startOver: StartOverRequest | null = null;
 
   constructor(options: LineageServerOptions) {
@@ -85,21 +87,27 @@ export class LineageServer {
     if (this.hasData) await writeAncestors(io, '/data', ensemble.ancestors);
     const self = this.self();
     const settings = { isStandalone: false, autoReplace: true, appliesLines: true };
-    const lineage = new LineageDriver(self, io, lineageDirectory(io, DIRECTORIES), settings);
+    this.scope = new Scope();
+    this.scope.own(self.peerPoll);
+    const lineage = new LineageDriver(
+      self,
+      io,
+      lineageDirectory(io, DIRECTORIES),
+      settings,
+      this.scope,
+    );
     await lineage.load();
     this.lineage = lineage;
     if (!this.hasData) return;
     const instance = this.instance();
     const used = { current: addressesOfAll(self.servers), former: [] };
     lineage.belongsTo(ensemble.clusterId, instance.replica.state, { used, openings: [] });
-    lineage.attach(instance);
+    lineage.attach(instance, new Scope());
   }
 
   async stop(): Promise<void> {
-    const { lineage } = this;
     this.lineage = this.startOver = null;
-    lineage?.self.peerPoll.stop();
-    await lineage?.stop();
+    await this.scope.end();
   }
 
   /** Stops, changes the data directory and starts again, if lineage has asked for that. */
@@ -137,8 +145,6 @@ export class LineageServer {
       ...surveyor,
       line: lineOf(serverId),
       servers,
-      config: null,
-      firstMembership: null,
       obstacle: null,
     };
     return { ...self, peerPoll, listener: { serve } } as unknown as LineageSelf;

@@ -58,7 +58,7 @@ export class ModelServer {
     for (const learner of [3, 4]) paxos.addLearner(learner);
     this.paxos = paxos;
     this.rollbacks = new RollbackDetector({ paxos, peerNotes, logger, forceSync: true });
-    this.startState = new StartupWatermarks(() => peerNotes);
+    this.startState = new StartupWatermarks(peerNotes);
     this.startState.begin(paxos.status.extent);
   }
 

@@ -1,14 +1,10 @@
 // The table of callers in `server/replica/README.md`, on a simulated server.
-import { expect, it, onTestFinished, vi } from 'vitest';
-import { fetchSource } from '../../server/cluster/catch-up/fetch-source.ts';
-import { MemberPeering } from '../../server/runtime/roles/member-peering.ts';
+import { expect, it } from 'vitest';
 import { simulatedConfig } from '../config.ts';
 import { BadSectorRun } from './bad-sector.test-helper.ts';
 
 /** An idle follower with one snapshot and some log after it. */
 async function idle({ hasArchive = false } = {}) {
-  const starts = vi.spyOn(MemberPeering.prototype, 'start');
-  onTestFinished(() => starts.mockRestore());
   const run = await BadSectorRun.written(3);
   const { bench, server } = run;
   if (hasArchive) {
@@ -21,7 +17,6 @@ async function idle({ hasArchive = false } = {}) {
   const { storage } = run;
   const { status, disk } = server;
   const { snapshotter, replica } = status.instance;
-  const peering = starts.mock.contexts[starts.mock.calls.findIndex(([one]) => one === replica)];
   const write = () => bench.answer(bench.connect(server).create(`/${replica.state.slot}`));
   await write();
   const writtenBefore = snapshotter.tookMs.count;
@@ -35,7 +30,7 @@ async function idle({ hasArchive = false } = {}) {
     write,
     /** The slot of each backup, or its error. */
     backups,
-    peerSource: fetchSource(replica, peering.options, peering.admission),
+    peerSource: status.instance.member.source,
     archiveSource: status.archive?.options.source,
     written: () => snapshotter.tookMs.count - writtenBefore,
     csnp: () => status.clients.controls.requestSnapshot(),

@@ -12,7 +12,7 @@ interface ArchiverInputs {
   readonly config: ServerConfig;
   readonly io: OpenArchiveIo & { readonly hostName?: string };
   readonly storage: Storage;
-  readonly role: { readonly serverId: number; readonly isDynamic: boolean };
+  readonly self: { readonly serverId: number; readonly kind: string };
 }
 
 interface ArchiverPeers {
@@ -32,12 +32,12 @@ interface ArchiverParts {
 
 /** Null without `quoll.archive.url`, and on a dynamic observer. */
 export function createArchiver(
-  { config, io, storage, role }: ArchiverInputs,
+  { config, io, storage, self }: ArchiverInputs,
   { replica, member, appliedHash, snapshotter }: ArchiverParts,
 ): Archiver | null {
   const { archive } = config;
-  if (archive == null || role.isDynamic) return null;
-  const { serverId } = role;
+  if (archive == null || self.kind === 'observer') return null;
+  const { serverId } = self;
   const checkpoint = (): Checkpoint => {
     const { slot, zxid, timeMs, digestHigh, digestLow } = replica.state;
     return { slot, hash: appliedHash().slice(), zxid, timeMs, digestHigh, digestLow };

@@ -56,7 +56,12 @@ const POLLS_BEFORE_UNLISTED = 6;
 const POLLS_AFTER_MOVE = 20;
 
 export interface PeerAdmissionOptions
-  extends Pick<DuplicateIdDetectorOptions, 'clock' | 'connections' | 'addressBook' | 'peerPoll'> {
+  extends Pick<
+    DuplicateIdDetectorOptions,
+    'clock' | 'scope' | 'connections' | 'addressBook' | 'peerPoll'
+  > {
+  readonly replica: Replica;
+  readonly forceSync: boolean;
   readonly peerNotes: PeerNotesStore;
   readonly startState: StartupWatermarks;
   readonly logger: Logger;
@@ -101,8 +106,8 @@ export class PeerAdmission implements AdmissionGate {
   private readonly welcomes = new WeakMap<Welcome, CheckedWelcome>();
   private comparisons = 0;
   private pollsAfterMove = 0;
-  private running: { readonly replica: Replica; readonly rollbacks: RollbackDetector } | null =
-    null;
+  private readonly replica: Replica;
+  private readonly rollbacks: RollbackDetector;
 
   constructor(options: PeerAdmissionOptions) {
     this.options = options;
@@ -110,19 +115,13 @@ export class PeerAdmission implements AdmissionGate {
       ...options,
       onVerified: (id) => this.changed(id),
     });
-  }
-
-  start(replica: Replica, forceSync: boolean): void {
-    const { peerNotes, logger, startState } = this.options;
+    const { replica, peerNotes, logger, startState, forceSync, scope } = options;
+    this.replica = replica;
     startState.begin(replica.paxos.status.extent);
-    const rollbacks = new RollbackDetector({ paxos: replica.paxos, peerNotes, logger, forceSync });
-    this.running = { replica, rollbacks };
-  }
-
-  stop(): void {
-    for (const id of this.callers.keys()) this.collect(id);
-    this.running = null;
-    this.duplicateIds.stop();
+    this.rollbacks = new RollbackDetector({ paxos: replica.paxos, peerNotes, logger, forceSync });
+    scope.add(() => {
+      for (const id of this.callers.keys()) this.collect(id);
+    });
   }
 
   /** True while the connected process votes and may lead this server. */
@@ -145,8 +144,7 @@ export class PeerAdmission implements AdmissionGate {
   }
 
   isExcluded(id: number): boolean {
-    const configuration = this.running?.replica.paxos.status.configuration;
-    return configuration !== undefined && isVoterIn(configuration, id) && !this.counts(id);
+    return isVoterIn(this.replica.paxos.status.configuration, id) && !this.counts(id);
   }
 
   get status(): Omit<
@@ -170,7 +168,7 @@ export class PeerAdmission implements AdmissionGate {
    * proves nothing: it may be one voter that was rolled back to before the ensemble grew.
    */
   get conflictingLeader(): number | null {
-    const own = this.running?.replica.paxos.status.configuration.id ?? Number.POSITIVE_INFINITY;
+    const own = this.replica.paxos.status.configuration.id;
     const leads = ({ isConflicting, report }: Caller): boolean =>
       isConflicting &&
       report?.isLeading === true &&
@@ -260,13 +258,13 @@ export class PeerAdmission implements AdmissionGate {
     const { startState } = this.options;
     const had = startState.stateFor(id);
     const { remembered } = decodeWelcomeExtra(new Reader(welcome.extra));
-    const isClaim = had && remembered && this.running?.rollbacks.isClaim(remembered, had);
+    const isClaim = had && remembered && this.rollbacks.isClaim(remembered, had);
     return isClaim ? null : startState.confirm(id);
   }
 
   changed(id: number): void {
-    if (this.running === null) return;
-    const { replica } = this.running;
+    if (this.options.scope.isEnded) return;
+    const { replica } = this;
     const connections = this.options.connections();
     this.collect(id);
     this.duplicateIds.reconcile(id);
@@ -275,23 +273,22 @@ export class PeerAdmission implements AdmissionGate {
     const isNew = welcome !== null && !this.welcomes.has(welcome);
     if (isNew && this.duplicateIds.isVerified(id, welcome)) {
       const had = this.options.startState.stateFor(id) ?? replica.paxos.status.extent;
-      this.checkClaim(id, welcome, this.running.rollbacks, had);
+      this.checkClaim(id, welcome, had);
     }
     const caller = connections.callerOf(id);
     if (caller === null) this.options.peerNotes.saveSoon();
-    const hasChanged = caller !== null && this.judge(caller, replica);
+    const hasChanged = caller !== null && this.judge(caller);
     if (hasChanged || isNew) connections.sendKeepalive(id);
     replica.turn.wake();
   }
 
   welcome(writer: Writer, { serverId, identity }: MemberGreeting): void {
-    const remembered = this.running?.rollbacks.rememberedOf(serverId, identity) ?? null;
+    const remembered = this.rollbacks.rememberedOf(serverId, identity);
     encodeWelcomeExtra(writer, { remembered, used: this.options.peerNotes.used });
   }
 
   report(writer: Writer, id: number): void {
-    if (this.running === null) return;
-    const { paxos, isLeading } = this.running.replica;
+    const { paxos, isLeading } = this.replica;
     const welcome = this.options.connections().welcomeOf(id);
     const peer = this.callers.get(id);
     const isSame = welcome !== null && peer !== undefined && isSameProcess(peer.hello, welcome);
@@ -311,26 +308,22 @@ export class PeerAdmission implements AdmissionGate {
 
   onReport(id: number, reader: Reader): void {
     const peer = this.callers.get(id);
-    if (peer === undefined || this.running === null) return;
+    if (peer === undefined) return;
     const report = decodeReport(reader);
     peer.report = report;
     if (peer.isOwn !== true) this.changed(id);
     if (report.conflictsWithReceiver) this.noteConflict(id);
     if (peer.isConflicting || peer.isOwn !== true) return;
-    if (peer.isCounted === true) this.running.rollbacks.onReport(id, peer.hello.identity, report);
+    if (peer.isCounted === true) this.rollbacks.onReport(id, peer.hello.identity, report);
     this.options.addressBook.vouchedBy(report.trustedMembership);
   }
 
   onAccepted(id: number, message: Accepted): void {
-    this.running?.rollbacks.onAccepted(id, message);
+    this.rollbacks.onAccepted(id, message);
   }
 
-  private checkClaim(
-    id: number,
-    welcome: Welcome,
-    rollbacks: RollbackDetector,
-    had: Watermark,
-  ): void {
+  private checkClaim(id: number, welcome: Welcome, had: Watermark): void {
+    const { rollbacks } = this;
     const { addressBook, conflictsAt, logger } = this.options;
     const checked: CheckedWelcome = {
       ...decodeWelcomeExtra(new Reader(welcome.extra)),
@@ -349,7 +342,7 @@ export class PeerAdmission implements AdmissionGate {
     this.comparisons++;
     void conflictsAt(id, welcome.address).then((conflicts) => {
       this.comparisons--;
-      if (this.running === null) return;
+      if (this.options.scope.isEnded) return;
       checked.claim = conflicts ? 'conflicting' : 'none';
       if (conflicts) logger.error({ peer: id }, CONFLICTING_HISTORY);
       else rollbacks.believe(id, remembered, had);
@@ -362,8 +355,8 @@ export class PeerAdmission implements AdmissionGate {
    * has. If all voters answer and none knows it, an election among all of them loses nothing.
    */
   private async withdrawFalseClaim(): Promise<void> {
-    if (!this.running?.replica.paxos.status.awaitsLaterConfiguration) return;
-    const { replica, rollbacks } = this.running;
+    if (!this.replica.paxos.status.awaitsLaterConfiguration) return;
+    const { replica, rollbacks } = this;
     const { id: own } = replica.paxos.status.configuration;
     const { connections, conflictsAt, addressBook } = this.options;
     const agrees = async (id: number): Promise<boolean> => {
@@ -375,7 +368,8 @@ export class PeerAdmission implements AdmissionGate {
     };
     const others = addressBook.otherVoters;
     if (rollbacks.believedConfigurationId > own || others.length === 0) return;
-    if ((await Promise.all(others.map(agrees))).includes(false) || this.running === null) return;
+    if ((await Promise.all(others.map(agrees))).includes(false) || this.options.scope.isEnded)
+      return;
     replica.paxos.stopAwaitingConfiguration();
     replica.turn.wake();
   }
@@ -396,7 +390,8 @@ export class PeerAdmission implements AdmissionGate {
   }
 
   /** Tells Paxos if the caller or its verdict has changed; true if so. */
-  private judge(caller: MemberGreeting, replica: Replica): boolean {
+  private judge(caller: MemberGreeting): boolean {
+    const { replica } = this;
     const id = caller.serverId;
     const peer = this.callerFor(caller);
     const { addressBook, connections } = this.options;
@@ -428,7 +423,7 @@ export class PeerAdmission implements AdmissionGate {
 
   private collect(id: number): void {
     const peer = this.callers.get(id);
-    this.running?.rollbacks.collect(id, peer?.isCounted === true ? peer.hello.identity : null);
+    this.rollbacks.collect(id, peer?.isCounted === true ? peer.hello.identity : null);
   }
 
   private isHere(id: number): boolean {

@@ -1,5 +1,6 @@
 import { hexOf, sameBytes } from '../../../common/base/bytes.ts';
 import type { Clock } from '../../../common/io/clock.ts';
+import type { Scope } from '../../../common/io/scope.ts';
 import type { PeerPoll } from '../peer-poll.ts';
 import type { Connections, Welcome } from '../transport/gate.ts';
 import type { MemberGreeting } from '../transport/hello.ts';
@@ -25,6 +26,7 @@ export function isSameProcess(a: Sender, b: Sender): boolean {
 
 export interface DuplicateIdDetectorOptions {
   readonly clock: Clock;
+  readonly scope: Scope;
   readonly connections: () => Connections;
   readonly addressBook: PeerAddressBook;
   readonly peerPoll: PeerPoll;
@@ -44,7 +46,6 @@ export class DuplicateIdDetector {
   private readonly probedMs = new Map<number, number>();
   /** When a second process was last refused under each server id. */
   private readonly refusedMs = new Map<number, number>();
-  private isStopped = false;
 
   constructor(options: DuplicateIdDetectorOptions) {
     this.options = options;
@@ -103,10 +104,6 @@ export class DuplicateIdDetector {
     }
   }
 
-  stop(): void {
-    this.isStopped = true;
-  }
-
   /** False if another verified process is still running. */
   private verify(id: number, sender: Sender): boolean {
     const connections = this.options.connections();
@@ -130,7 +127,7 @@ export class DuplicateIdDetector {
     void probeAt(peerPoll, id, addressBook.configured(id)).then((replies) => {
       const found = replies.filter((reply) => sameBytes(reply.identity, hello.identity));
       const process = found.find((reply) => isSameProcess(reply, hello)) ?? found[0];
-      if (this.isStopped || process === undefined || !this.verify(id, process)) return;
+      if (this.options.scope.isEnded || process === undefined || !this.verify(id, process)) return;
       const caller = connections().callerOf(id);
       const welcome = connections().welcomeOf(id);
       if (caller !== null && !this.isVerified(id, caller)) connections().letGo(id);

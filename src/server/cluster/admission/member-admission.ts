@@ -2,6 +2,7 @@ import type { Anchor } from '../../../common/base/anchor.ts';
 import type { BasicIo } from '../../../common/io/basic-io.ts';
 import type { Peer } from '../../../common/io/network.ts';
 import { startTask } from '../../../common/io/scheduler.ts';
+import type { Scope } from '../../../common/io/scope.ts';
 import type { NamedServer } from '../../../common/protocol/ensemble-text.ts';
 import { sameBallot } from '../../../core/paxos/ballot.ts';
 import { type Configuration, isVoterIn } from '../../../core/paxos/configuration.ts';
@@ -13,8 +14,7 @@ import type { Storage } from '../../storage/storage.ts';
 import type { Candidacy } from '../leadership/candidacy.ts';
 import type { PeerPoll } from '../peer-poll.ts';
 import type { DataGuard } from '../security/data-guard.ts';
-import type { StartOver } from '../start-over.ts';
-import { CONFLICTING, type SetAsideCause } from '../start-over.ts';
+import { CONFLICTING, type SetAsideCause, type StartOver } from '../start-over.ts';
 import type { StartWait, StartWaitState } from '../start-wait.ts';
 import type { Connections } from '../transport/gate.ts';
 import type { Hello } from '../transport/hello.ts';
@@ -25,8 +25,13 @@ import { sameAddress } from './addresses.ts';
 import { PeerAdmission } from './admission.ts';
 import { DUPLICATE_ID } from './duplicate-ids.ts';
 import { type ElectionPlan, isBarred, planElection, votersToAsk } from './election-plan.ts';
-import type { PeerHistory } from './history.ts';
-import { anchorUpTo, contradicts, type HistoryOptions, historyAt } from './history.ts';
+import {
+  anchorUpTo,
+  contradicts,
+  type HistoryOptions,
+  historyAt,
+  type PeerHistory,
+} from './history.ts';
 import type { PeerNotesStore } from './peer-notes-store.ts';
 import { PROBE } from './probe.ts';
 import type { StartupWatermarks } from './startup-watermarks.ts';
@@ -37,7 +42,7 @@ const PROBE_INTERVAL_AFTER_QUORUM_MS = 1_000;
 const REJOINING =
   'conflicting log: setting the data aside and rejoining the ensemble; writes that only this server has are lost to clients, and "quoll log" lists them';
 
-/** The parts of a member that outlast its replica instances. */
+/** The parts of a member that exist before its replica. */
 export interface AdmittedMember extends PeerEndpoint {
   readonly config: EnsembleConfig;
   readonly servers: EnsembleConfig['servers'];
@@ -61,14 +66,16 @@ export interface MemberAdmissionOptions {
   readonly role: AdmittedMember;
   readonly storage: Storage;
   readonly guard: DataGuard;
-  readonly membership: () => Membership | null;
+  readonly config: Pick<ServerConfig, 'forceSync'>;
+  readonly replica: Replica;
+  readonly scope: Scope;
   readonly startOver: StartOver;
   readonly mayRestart: () => boolean;
   readonly connections: () => Connections;
   readonly refuse: (hello: Hello) => string | null;
   readonly candidacy: () => Candidacy;
   /** The peers that count are a quorum with this server. */
-  readonly canElect: (replica: Replica) => boolean;
+  readonly canElect: () => boolean;
   /** The addresses in the log may be dialled from now on. */
   readonly onTrust: () => void;
 }
@@ -78,11 +85,9 @@ export class MemberAdmission {
   readonly addressBook: PeerAddressBook;
   readonly gate: PeerAdmission;
   private readonly options: MemberAdmissionOptions;
-  private running: {
-    readonly replica: Replica;
-    readonly startedMs: number;
-    readonly history: HistoryOptions;
-  } | null = null;
+  private readonly replica: Replica;
+  private readonly startedMs: number;
+  private readonly history: HistoryOptions;
   private election: ElectionPlan | null = null;
   private isBarred = true;
   /** The configuration in which the last review found nothing to ask or to wait for. */
@@ -90,19 +95,18 @@ export class MemberAdmission {
   /** Until each voter has had the chance to report a rollback, and those claims are checked. */
   private ignoresLeaders = true;
   private hasNotedUse = false;
-  private stops: (() => void)[] = [];
   private wasLeading = false;
   private isReading = false;
 
   constructor(options: MemberAdmissionOptions) {
     this.options = options;
-    const { role, io, membership, onTrust } = options;
+    const { role, io, storage, replica, scope, onTrust } = options;
     const { peerNotes, serverId, peerPoll, startState } = role;
     const { clock, logger, checksums } = io;
     const files = serversInFiles(role.config);
     // Until slot 1 is applied the files name the peers. If they name none, that slot has to.
     const namesPeers = files.some(({ id }) => id !== serverId);
-    const known = () => membership() ?? (namesPeers ? null : role.firstMembership);
+    const known = () => replica.state.membership ?? (namesPeers ? null : role.firstMembership);
     const self = { serverId, files, peerNotes, checksums };
     const addressBook = new PeerAddressBook({ ...self, membership: known, onTrust });
     const conflictsAt = this.conflictsAt.bind(this);
@@ -116,19 +120,27 @@ export class MemberAdmission {
       peerNotes,
       startState,
       conflictsAt,
+      forceSync: options.config.forceSync,
     });
+    this.replica = replica;
+    this.history = { paxos: replica.paxos, peerNotes, readLog: storage.readLog.bind(storage) };
+    this.startedMs = clock.monotonicMs();
+    replica.paxos.setIgnoresLeaders(this.ignoresLeaders);
+    role.startWait.begin();
+    scope.add(() => role.startWait.end());
+    scope.add(startTask(clock, 'admission', () => this.poll()));
+    scope.add(startTask(clock, 'peerNotes', () => peerNotes.saveIfDue()));
   }
 
   get status(): AdmissionStatus {
-    const { gate, running, election } = this;
-    const paxos = running?.replica.paxos;
-    const votes = (id: number): boolean =>
-      paxos !== undefined && isVoterIn(paxos.status.configuration, id);
+    const { gate, election } = this;
+    const { paxos } = this.replica;
+    const votes = (id: number): boolean => isVoterIn(paxos.status.configuration, id);
     const found = gate.status;
     return {
       ...found,
       unlistedBy: votes(this.options.role.serverId) ? found.unlistedBy.filter(votes) : [],
-      isRolledBack: paxos?.status.isRolledBack === true,
+      isRolledBack: paxos.status.isRolledBack,
       isRemoved: this.isRemoved,
       awaited: election?.awaited ?? [],
       serverAhead: election?.serverAhead ?? null,
@@ -138,54 +150,31 @@ export class MemberAdmission {
 
   /** A new server follows without being a member too, but has never been a voter. */
   private get isRemoved(): boolean {
-    const { role, membership } = this.options;
-    const isOutside = membership()?.members.every(({ id }) => id !== role.serverId) === true;
-    const hasLeader = this.running?.replica.hasLeader === true;
-    return isOutside && hasLeader && role.peerNotes.knownVoters.includes(role.serverId);
+    const { role } = this.options;
+    const isOutside =
+      this.replica.state.membership?.members.every(({ id }) => id !== role.serverId) === true;
+    return (
+      isOutside && this.replica.hasLeader && role.peerNotes.knownVoters.includes(role.serverId)
+    );
   }
 
   get startWaitState(): StartWaitState | null {
-    const replica = this.running?.replica;
-    if (replica === undefined || replica.paxos.status.leaderId !== null) return null;
+    if (this.replica.paxos.status.leaderId !== null) return null;
     const { role, canElect } = this.options;
     const awaitsAnswers = this.election?.awaited != null && !role.startWait.isOver;
     if (!this.ignoresLeaders && !awaitsAnswers && !role.lineage.isLooking) return null;
     if (this.gate.reportedLeader !== null) return 'hears-leader';
-    return canElect(replica) ? 'reaches-quorum' : null;
-  }
-
-  start(replica: Replica, config: ServerConfig): void {
-    const { role, io, storage } = this.options;
-    const { peerNotes } = role;
-    const { clock } = io;
-    const { paxos } = replica;
-    const history = { paxos, peerNotes, readLog: storage.readLog.bind(storage) };
-    this.running = { replica, history, startedMs: clock.monotonicMs() };
-    role.startWait.begin();
-    this.gate.start(replica, config.forceSync);
-    paxos.setIgnoresLeaders(this.ignoresLeaders);
-    this.stops = [
-      startTask(clock, 'admission', () => this.poll(replica)),
-      startTask(clock, 'peerNotes', () => peerNotes.saveIfDue()),
-    ];
-  }
-
-  stop(): void {
-    for (const stop of this.stops) stop();
-    if (this.running !== null) this.options.role.startWait.end();
-    this.running = null;
-    this.gate.stop();
+    return canElect() ? 'reaches-quorum' : null;
   }
 
   /** Call it before each consensus tick. */
   tick(): void {
-    if (this.running === null) return;
-    const { replica, startedMs } = this.running;
+    const { replica } = this;
     const isSettled =
       replica.hasLeader &&
       replica.paxos.status.configuration === this.settledIn &&
       !this.options.role.lineage.barsElections;
-    if (!isSettled) this.reviewElection(replica, startedMs);
+    if (!isSettled) this.reviewElection();
     if (replica.isLeading && !this.wasLeading) this.addressBook.review(true);
     this.wasLeading = replica.isLeading;
     // After a fetch, the log of an idle leader has no further entry that would reach `decided`.
@@ -197,10 +186,11 @@ export class MemberAdmission {
 
   /** Call before the new members are dialled. */
   membersChanged(): void {
-    const { role, membership } = this.options;
+    const { role } = this.options;
     this.settledIn = null;
-    this.addressBook.review(this.running?.replica.isLeading === true);
-    const voters = membership()?.members.filter((one) => one.role === 'participant') ?? [];
+    this.addressBook.review(this.replica.isLeading);
+    const voters =
+      this.replica.state.membership?.members.filter((one) => one.role === 'participant') ?? [];
     const listed = role.servers.filter(({ id }) => voters.some((voter) => voter.id === id));
     role.peerNotes.noteVoters(listed.map(({ id }) => id));
   }
@@ -212,8 +202,8 @@ export class MemberAdmission {
       peerNotes.noteBallot(entry);
     }
     // The leader is at a listed address, and its log continues this one.
-    const replica = this.running?.replica;
-    if (this.hasNotedUse || !replica?.hasLeader) return;
+    const { replica } = this;
+    if (this.hasNotedUse || !replica.hasLeader || this.options.scope.isEnded) return;
     const { ballot, accepted } = replica.paxos.status;
     this.hasNotedUse = sameBallot(ballot, accepted) && entries.at(-1)?.round === ballot.round;
     if (!this.hasNotedUse) return;
@@ -222,7 +212,7 @@ export class MemberAdmission {
   }
 
   anchorUpTo(slot: number): Anchor | null {
-    return this.running === null ? null : anchorUpTo(this.running.history, slot);
+    return anchorUpTo(this.history, slot);
   }
 
   get notes(): PeerNotesStore {
@@ -233,8 +223,7 @@ export class MemberAdmission {
     const { serverId, peerNotes } = this.options.role;
     // Empty voters, dynamic observers and comparisons name no addresses. A leader serves them even
     // after a move, when its volume was last used elsewhere.
-    if (addresses === null && this.running?.replica.paxos.status.leaderId === serverId)
-      return false;
+    if (addresses === null && this.replica.paxos.status.leaderId === serverId) return false;
     return this.addressBook.isForeign(
       serverId,
       peerNotes.used,
@@ -244,9 +233,9 @@ export class MemberAdmission {
 
   /** True if the server at `address` has decided other entries. Null if that cannot be told. */
   async conflictsAt(serverId: number, address: Peer): Promise<boolean | null> {
-    if (this.running === null) return null;
+    if (this.options.scope.isEnded) return null;
     const { role, storage } = this.options;
-    const { history } = this.running;
+    const { history } = this;
     const { storedSlot } = history.paxos.status;
     const theirs = await historyAt(
       role.peerPoll,
@@ -260,7 +249,7 @@ export class MemberAdmission {
 
   /** True if what the server at `address` has decided contradicts the history here. */
   async conflicts(id: number, address: Peer, theirs: PeerHistory): Promise<boolean> {
-    if (this.running === null || !(await contradicts(this.running.history, theirs))) return false;
+    if (this.options.scope.isEnded || !(await contradicts(this.history, theirs))) return false;
     // Any other address may be a copy's, which says nothing about the server itself.
     const reached = this.options.connections().welcomeOf(id)?.address;
     const isReached = reached !== undefined && sameAddress(reached, address);
@@ -268,7 +257,8 @@ export class MemberAdmission {
     return true;
   }
 
-  private reviewElection(replica: Replica, startedMs: number): void {
+  private reviewElection(): void {
+    const { replica, startedMs } = this;
     const { role, io, storage, connections } = this.options;
     const { serverId, peerPoll, peerNotes } = role;
     const facts = {
@@ -293,7 +283,7 @@ export class MemberAdmission {
     );
     const hasQuorum = this.election?.awaited === null;
     const intervalMs = hasQuorum ? PROBE_INTERVAL_AFTER_QUORUM_MS : PROBE_INTERVAL_MS;
-    peerPoll.poll(PROBE, peers, intervalMs, () => this.tick());
+    peerPoll.poll(PROBE, peers, intervalMs, () => this.options.scope.isEnded || this.tick());
     this.election = planElection(facts, peerPoll.read(PROBE, peers), this.election);
     if (this.ignoresLeaders && this.election.unheard.length === 0 && !this.gate.isCheckingClaim) {
       this.ignoresLeaders = false;
@@ -313,11 +303,11 @@ export class MemberAdmission {
   }
 
   /** By now the file may have the new address of a missing voter, or the line of a newcomer. */
-  private async rereadFiles({ paxos }: Replica): Promise<void> {
+  private async rereadFiles(): Promise<void> {
     const { io, role, guard } = this.options;
     const { file } = role.config;
     if (file === undefined || io.readServerLines === undefined || this.isReading) return;
-    const { voters } = paxos.status.configuration.quorums;
+    const { voters } = this.replica.paxos.status.configuration.quorums;
     const areAllHere = voters.every(({ id }) => id === role.serverId || this.gate.counts(id));
     if (areAllHere && guard.refused.servers('unlisted').length === 0) return;
     this.isReading = true;
@@ -330,13 +320,14 @@ export class MemberAdmission {
    * The history that a quorum follows wins. Two ensembles that both serve are left alone, and so
    * are two histories of which neither has a quorum.
    */
-  private poll(replica: Replica): void {
+  private poll(): void {
+    const { replica } = this;
     const { io, role, startOver, mayRestart, canElect } = this.options;
     this.gate.poll();
     if (this.hasNotedUse) this.addressBook.noteUse();
-    void this.rereadFiles(replica);
+    void this.rereadFiles();
     const leader = this.gate.conflictingLeader;
-    if (leader === null || replica.hasLeader || canElect(replica) || !mayRestart()) return;
+    if (leader === null || replica.hasLeader || canElect() || !mayRestart()) return;
     if (this.startWaitState !== null) return;
     const { decidedSlot } = replica.paxos.status;
     const cause = {

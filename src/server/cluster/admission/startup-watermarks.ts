@@ -8,12 +8,12 @@ type Memory = Pick<PeerNotesStore, 'unconfirmed' | 'flush'>;
  * What a server had on disk when it started, for each peer that has not confirmed it. A rolled-back
  * voter may fetch entries, or a snapshot, before a peer has said what it remembers. It then has all
  * that the peer knows of, but not the writes that it had acknowledged to others. So the earlier
- * state is saved before a fetch, and outlives replica instances and restarts.
+ * state is saved before a fetch, and outlives restarts.
  *
  * If a save fails, the server continues: a full disk must not keep it from catching up.
  */
 export class StartupWatermarks {
-  private readonly getMemory: () => Memory;
+  private readonly memory: Memory;
   /** The watermark that was on disk when this process started. */
   private atStart: Watermark | null = null;
   private readonly confirmedBy = new Set<number>();
@@ -21,12 +21,8 @@ export class StartupWatermarks {
   /** The save in progress, or null while the disk agrees with `peerNotes.unconfirmed`. */
   private saving: Promise<void> | null = null;
 
-  constructor(getMemory: () => Memory) {
-    this.getMemory = getMemory;
-  }
-
-  private get memory(): Memory {
-    return this.getMemory();
+  constructor(memory: Memory) {
+    this.memory = memory;
   }
 
   begin(extent: Watermark): void {

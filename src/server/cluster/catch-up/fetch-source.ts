@@ -1,6 +1,5 @@
 import { hexOf } from '../../../common/base/bytes.ts';
-import type { Clock } from '../../../common/io/clock.ts';
-import type { EnsembleConfig } from '../../config/server-config.ts';
+import type { ServerConfig } from '../../config/server-config.ts';
 import type { Replica } from '../../replica/replica.ts';
 import type { Snapshotter } from '../../replica/snapshotter.ts';
 import { logBytesBetween } from '../../storage/log/log-size.ts';
@@ -9,25 +8,22 @@ import type { Storage } from '../../storage/storage.ts';
 import type { FetchSource } from './fetch-server.ts';
 
 interface SourceOptions {
-  readonly io: { readonly clock: Clock };
-  readonly role: { readonly config: EnsembleConfig };
+  readonly config: Pick<ServerConfig, 'timeouts' | 'historyBytes'>;
+  readonly replica: Replica;
   readonly storage: Storage;
   readonly snapshotter: Pick<Snapshotter, 'ensure'>;
   readonly guard: Pick<FetchSource, 'lastSlotFor'>;
-  readonly historyBytes: number;
 }
 
 /** The log and snapshots that peers may fetch from this replica. */
 export function fetchSource(
-  replica: Replica,
-  options: SourceOptions,
+  { config, replica, storage, snapshotter, guard }: SourceOptions,
   member: Pick<FetchSource, 'anchorUpTo' | 'notes' | 'isForeignTo'>,
 ): FetchSource {
-  const { storage, snapshotter, io, guard } = options;
   return {
-    clock: io.clock,
-    idleMs: options.role.config.timeouts.fetchIdleMs,
-    historyBytes: options.historyBytes,
+    clock: replica.clock,
+    idleMs: config.timeouts.fetchIdleMs,
+    historyBytes: config.historyBytes,
     beginning: { slot: 0, hash: GENESIS_HASH },
     get decidedSlot() {
       return replica.paxos.status.storedSlot;

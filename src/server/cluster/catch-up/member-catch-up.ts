@@ -1,7 +1,6 @@
 import type { Clock } from '../../../common/io/clock.ts';
 import { NO_SERVER } from '../../../common/protocol/server-id.ts';
 import { sameBallot } from '../../../core/paxos/ballot.ts';
-import type { Replica } from '../../replica/replica.ts';
 import type { Snapshotter } from '../../replica/snapshotter.ts';
 import type { AdmittedMember, MemberAdmission } from '../admission/member-admission.ts';
 import type { PeerAddress } from '../transport/peers.ts';
@@ -23,7 +22,6 @@ interface MemberCatchUpOptions extends ReceiverOptions {
 
 /** What a member knows of its peers. `KnownPeers` describes these members. */
 interface Sources {
-  readonly replica: Replica | null;
   readonly admission: MemberAdmission;
   readonly learners: ReadonlyMap<number, PeerAddress>;
   readonly hasCurrentMembership: boolean;
@@ -31,7 +29,7 @@ interface Sources {
   others(): PeerAddress[];
   configuredOthers(): PeerAddress[];
   isConnected(serverId: number): boolean;
-  canElect(replica: Replica, withSelf?: boolean): boolean;
+  canElect(withSelf?: boolean): boolean;
 }
 
 /** Decides when a member fetches, and from which peers. */
@@ -52,7 +50,7 @@ export class MemberCatchUp {
     const { peerIo, identity, process, line } = role;
     const { serverId } = role.config;
     const { clusterId } = storage.identity;
-    this.target = new CatchUpReceiver(options, known, role.peerNotes);
+    this.target = new CatchUpReceiver(options, role.peerNotes);
     this.fetcher = new Fetcher({
       io: peerIo,
       clock: io.clock,
@@ -80,11 +78,11 @@ export class MemberCatchUp {
    * Fetches from the peers in turn while no election brings this server up to date. It may lack the
    * log that names the current members, or have a conflicting history, which a fetch reveals.
    */
-  fetchIfStuck(replica: Replica): void {
-    const { paxos, hasLeader } = replica;
+  fetchIfStuck(): void {
+    const { paxos, hasLeader } = this.options.replica;
     const isFollowing = hasLeader && sameBallot(paxos.status.accepted, paxos.status.ballot);
     this.checksWithoutSync = isFollowing ? 0 : this.checksWithoutSync + 1;
-    const isStranded = !hasLeader && this.lacksQuorum(replica);
+    const isStranded = !hasLeader && this.lacksQuorum();
     if (isStranded || this.checksWithoutSync > 1)
       this.fetcher.start(paxos.status.leaderId ?? ANY_PEER);
   }
@@ -102,11 +100,11 @@ export class MemberCatchUp {
    * cannot elect a leader, as when all of them moved or were replaced while this server was away.
    */
   private fetchSources(): PeerAddress[] {
-    const { replica, admission } = this.known;
+    const { admission } = this.known;
     const ahead = admission.status.serverAhead;
     const files = peerAddresses(this.options.role.servers, null);
     const named = files.filter(({ serverId }) => serverId === ahead);
-    const isStranded = replica === null || this.lacksQuorum(replica);
+    const isStranded = this.lacksQuorum();
     const learners = [...this.known.learners.values()];
     if (isStranded) return [...named, ...this.known.others(), ...learners];
     const counted = learners.filter(({ serverId }) => admission.gate.counts(serverId));
@@ -114,9 +112,7 @@ export class MemberCatchUp {
   }
 
   private isNeededForQuorum(): boolean {
-    const { known } = this;
-    const { replica } = known;
-    return replica !== null && known.canElect(replica) && !known.canElect(replica, false);
+    return this.known.canElect() && !this.known.canElect(false);
   }
 
   /**
@@ -126,7 +122,7 @@ export class MemberCatchUp {
   private isWriteOverdue(): boolean {
     const { known } = this;
     const nowMs = this.options.io.clock.monotonicMs();
-    const decidedSlot = known.replica?.paxos.status.leaderDecidedSlot ?? 0;
+    const decidedSlot = this.options.replica.paxos.status.leaderDecidedSlot;
     const slots = known
       .members()
       .filter(({ serverId }) => known.isConnected(serverId))
@@ -136,7 +132,7 @@ export class MemberCatchUp {
     return nowMs - this.seen.atMs > UNDECIDED_MS_MAX;
   }
 
-  private lacksQuorum(replica: Replica): boolean {
-    return !this.known.hasCurrentMembership || !this.known.canElect(replica);
+  private lacksQuorum(): boolean {
+    return !this.known.hasCurrentMembership || !this.known.canElect();
   }
 }

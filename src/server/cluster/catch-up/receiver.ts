@@ -2,7 +2,6 @@ import type { Anchor } from '../../../common/base/anchor.ts';
 import type { BallotRange } from '../../../core/paxos/ballot-ranges.ts';
 import type { Unchained } from '../../../core/paxos/entry.ts';
 import type { Replica } from '../../replica/replica.ts';
-import { GENESIS_HASH } from '../../storage/log/record.ts';
 import type { Storage } from '../../storage/storage.ts';
 import type { PeerNotesStore } from '../admission/peer-notes-store.ts';
 import type { StartOver } from '../start-over.ts';
@@ -10,6 +9,7 @@ import type { FetchTarget, SnapshotSink } from './incoming-transfer.ts';
 
 export interface ReceiverOptions {
   readonly storage: Storage;
+  readonly replica: Replica;
   readonly startOver: StartOver;
   readonly mayRestart: () => boolean;
 }
@@ -19,22 +19,18 @@ export class CatchUpReceiver implements FetchTarget {
   /** The slot of the snapshot that is being received; 0 if there is none. */
   private incomingSlot = 0;
   private readonly options: ReceiverOptions;
-  private readonly peering: { readonly replica: Replica | null };
+  private readonly replica: Replica;
   /** Null on a dynamic observer. */
   private readonly peerNotes: PeerNotesStore | null;
 
-  constructor(
-    options: ReceiverOptions,
-    peering: { readonly replica: Replica | null },
-    peerNotes: PeerNotesStore | null,
-  ) {
-    this.peering = peering;
+  constructor(options: ReceiverOptions, peerNotes: PeerNotesStore | null) {
+    this.replica = options.replica;
     this.options = options;
     this.peerNotes = peerNotes;
   }
 
   get learnFrom(): Anchor {
-    return this.peering.replica?.paxos.status.learnFrom ?? { slot: 0, hash: GENESIS_HASH };
+    return this.replica.paxos.status.learnFrom;
   }
 
   /** An empty server has none. It receives slot 1 when it joins. */
@@ -43,16 +39,15 @@ export class CatchUpReceiver implements FetchTarget {
   }
 
   get awaitsSnapshot(): boolean {
-    return this.incomingSlot > (this.peering.replica?.paxos.status.decidedSlot ?? 0);
+    return this.incomingSlot > this.replica.paxos.status.decidedSlot;
   }
 
   get hasBacklog(): boolean {
-    const { replica } = this.peering;
-    return replica !== null && (replica.hasDiskBacklog || replica.hasMemoryBacklog);
+    return this.replica.hasDiskBacklog || this.replica.hasMemoryBacklog;
   }
 
   learn(after: Anchor, entries: readonly Unchained[], hash: Uint8Array): boolean {
-    return this.peering.replica?.learn(after, entries, hash) ?? false;
+    return this.replica.learn(after, entries, hash);
   }
 
   async beginInstall(
@@ -62,9 +57,9 @@ export class CatchUpReceiver implements FetchTarget {
     const { storage, startOver, mayRestart } = this.options;
     if (!mayRestart()) return null;
     const { slot, hash } = announced;
-    if (slot <= (this.peering.replica?.paxos.status.decidedSlot ?? 0)) return null;
+    if (slot <= this.replica.paxos.status.decidedSlot) return null;
     // If the local log matches, keep it: entries after this slot may have been acknowledged.
-    if (this.peering.replica?.learn({ slot, hash }, [], hash) === true) return null;
+    if (this.replica.learn({ slot, hash }, [], hash)) return null;
     const install = await storage.beginInstall(announced);
     this.incomingSlot = slot;
     const abort = (): Promise<void> => {

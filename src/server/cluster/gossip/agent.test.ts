@@ -17,7 +17,7 @@ import type { ServerConfig } from '../../config/server-config.ts';
 import type { Replica } from '../../replica/replica.ts';
 import { EventLoopTurn } from '../../replica/turn.ts';
 import type { Io } from '../../runtime/io.ts';
-import { StandaloneRole } from '../../runtime/roles/standalone.ts';
+import { standaloneGossipRole } from '../../runtime/roles/standalone.ts';
 import { writeAll } from '../../storage/files.ts';
 import { GENESIS_HASH } from '../../storage/log/record.ts';
 import type { Storage } from '../../storage/storage.ts';
@@ -84,9 +84,14 @@ function newAgent(config: ServerConfig = configOf(), role?: AgentOptions['role']
     guard: { mayGossipTo: () => true },
     config,
     io,
-    role: role ?? new StandaloneRole(io, null),
+    role: role ?? standaloneGossipRole(config),
     storage: { identity: { replicaId: id, clusterId: id } } as unknown as Storage,
-    replica: { paxos, state: { slot: 3, zxid: 4 }, hasLeader: true } as unknown as Replica,
+    replica: {
+      paxos,
+      state: { slot: 3, zxid: 4 },
+      hasLeader: true,
+      turn: new EventLoopTurn(io.clock),
+    } as unknown as Replica,
     membership: () => null,
     applied: () => ({ slot: 0, hash: GENESIS_HASH }),
     clientPort: () => 2181,
@@ -99,14 +104,10 @@ function newAgent(config: ServerConfig = configOf(), role?: AgentOptions['role']
 
 /** The role of a dynamic observer that has joined these servers. */
 function outside(servers: readonly unknown[]): AgentOptions['role'] {
-  const clock = new ProcessClock(process, { wallAheadMs: 0, rate: 1 });
   return {
-    hasPeers: true,
     serverId: 999,
     isDynamic: true,
     servers,
-    turn: () => new EventLoopTurn(clock),
-    canGossip: () => true,
     gossipEndpoint: (gossip: never, findHost: never) =>
       observerEndpoint(gossip, findHost, () => Promise.resolve(2_888)),
   } as unknown as AgentOptions['role'];

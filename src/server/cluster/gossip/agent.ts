@@ -6,6 +6,7 @@ import type { Datagrams } from '../../../common/io/datagrams.ts';
 import { DiskError } from '../../../common/io/disk.ts';
 import { checksIn } from '../../../common/io/schedule.ts';
 import { startTask } from '../../../common/io/scheduler.ts';
+import { Scope } from '../../../common/io/scope.ts';
 import { serverOfTag } from '../../../common/protocol/server-id.ts';
 import { isValidMeta } from '../../../core/gossip/codec-facts.ts';
 import { isRoot, type Meta } from '../../../core/gossip/member.ts';
@@ -17,7 +18,6 @@ import type { GossipConfig, ServerConfig } from '../../config/server-config.ts';
 import { RefusalLog } from '../../refusals/log.ts';
 import type { ReplicaHooks } from '../../replica/hooks.ts';
 import type { Replica } from '../../replica/replica.ts';
-import type { EventLoopTurn } from '../../replica/turn.ts';
 import { loadIncarnation, saveIncarnation } from '../../storage/directory/incarnation.ts';
 import { chainHash } from '../../storage/log/record.ts';
 import type { Storage } from '../../storage/storage.ts';
@@ -34,7 +34,6 @@ import {
   type GossipRole,
   isSameMeta,
   metaOf,
-  usesGossip,
   voterAddresses,
 } from './meta.ts';
 
@@ -98,26 +97,21 @@ export class GossipAgent {
   private readonly options: AgentOptions;
   private readonly gossip: GossipConfig;
   private endpoint: GossipEndpoint = UNRESOLVED;
-  private readonly turn: EventLoopTurn;
   private meta: Meta | null = null;
   private fanout: number = GOSSIP_TUNING.degreeMax;
   private lastError: string | null = null;
   private isolatedChecks = 0;
-  private isStopped = false;
-  private stopChecking: (() => void) | null = null;
-  private unsubscribeKeys: (() => void) | null = null;
-  private cancelRetry: (() => void) | null = null;
+  private readonly scope = new Scope();
 
   private constructor(options: AgentOptions, gossip: GossipConfig) {
     this.options = options;
     this.gossip = gossip;
-    this.turn = options.role.turn();
   }
 
   /** Null if the server does not gossip. */
   static for(options: AgentOptions): GossipAgent | null {
-    const { config, role, io } = options;
-    const isEnabled = usesGossip(config, role) && io.datagrams !== undefined;
+    const { config, io } = options;
+    const isEnabled = io.datagrams !== undefined;
     return isEnabled && config.gossip !== null ? new GossipAgent(options, config.gossip) : null;
   }
 
@@ -138,16 +132,16 @@ export class GossipAgent {
   /** Starts gossip in the background. */
   start(): void {
     const { clock, keyFile, peerSecurity } = this.options.io;
-    this.stopChecking = startTask(clock, 'gossipMetadata', () => this.refresh());
-    this.unsubscribeKeys =
-      (peerSecurity ?? keyFile)?.onKeys((keys) => this.driver?.setKeys(keys)) ?? null;
+    this.scope.add(startTask(clock, 'gossipMetadata', () => this.refresh()));
+    const keys = peerSecurity ?? keyFile;
+    if (keys !== undefined) this.scope.add(keys.onKeys((now) => this.driver?.setKeys(now)));
     void this.startDriver();
   }
 
   /** Moves to the role's current endpoint. Without a driver, the next start does that. */
   async rebind(): Promise<void> {
     const { driver } = this;
-    if (driver === null || this.isStopped) return;
+    if (driver === null || this.scope.isEnded) return;
     this.driver = null;
     await driver.stop();
     await this.startDriver();
@@ -182,7 +176,8 @@ export class GossipAgent {
   /** Everything else works without gossip, so isolation would otherwise go unnoticed. */
   private checkIsolation(driver: GossipDriver): void {
     const { replica, role, io } = this.options;
-    const isIsolated = driver.gossip?.size === 1 && role.hasPeers && replica.hasLeader;
+    const hasPeers = role.isDynamic || role.servers.length > 1;
+    const isIsolated = driver.gossip?.size === 1 && hasPeers && replica.hasLeader;
     this.isolatedChecks = isIsolated ? this.isolatedChecks + 1 : 0;
     if (this.isolatedChecks !== CHECKS_BEFORE_ISOLATED) return;
     const message =
@@ -192,13 +187,13 @@ export class GossipAgent {
 
   /** Announces the departure, waits at most a second, and stops. */
   async leave(): Promise<void> {
-    this.end();
+    void this.scope.end();
     await this.driver?.leave();
     this.driver = null;
   }
 
   async stop(): Promise<void> {
-    this.end();
+    void this.scope.end();
     await this.driver?.stop();
     this.driver = null;
   }
@@ -207,15 +202,8 @@ export class GossipAgent {
     return this.options.role.serverId;
   }
 
-  private end(): void {
-    this.isStopped = true;
-    this.stopChecking?.();
-    this.cancelRetry?.();
-    this.unsubscribeKeys?.();
-  }
-
   private async startDriver(): Promise<void> {
-    if (this.isStopped) return;
+    if (this.scope.isEnded) return;
     let driver: GossipDriver | null = null;
     try {
       const { role } = this.options;
@@ -227,7 +215,7 @@ export class GossipAgent {
       this.failed(error);
       return;
     }
-    if (this.isStopped || this.driver !== driver) {
+    if (this.scope.isEnded || this.driver !== driver) {
       await driver.stop();
       return;
     }
@@ -270,7 +258,15 @@ export class GossipAgent {
     const refusalLog = new RefusalLog(clock, logger);
     const driver: GossipDriver = new GossipDriver({
       // Gossip encrypts its own packets and streams.
-      io: { network, checksums, turn: this.turn, logger, nowMs, timeouts, refusalLog },
+      io: {
+        network,
+        checksums,
+        turn: this.options.replica.turn,
+        logger,
+        nowMs,
+        timeouts,
+        refusalLog,
+      },
       clock,
       datagrams,
       secrets,
@@ -332,7 +328,7 @@ export class GossipAgent {
 
   private failed(error: unknown): void {
     this.driver = null;
-    if (this.isStopped) return;
+    if (this.scope.isEnded) return;
     const { clock, logger, hooks } = this.options.io;
     const lastError = String(error);
     if (lastError !== this.lastError) {
@@ -340,6 +336,6 @@ export class GossipAgent {
     }
     this.lastError = lastError;
     if (!(error instanceof DiskError)) hooks?.onGossipFailed?.(error);
-    this.cancelRetry = clock.after(RETRY_MS, () => void this.startDriver());
+    this.scope.after(clock, RETRY_MS, () => void this.startDriver());
   }
 }

@@ -1,18 +1,15 @@
 import { describe, expect, it } from 'vitest';
-import { SimClock } from '../../../common/io/memory/clock.ts';
-import { NodeSecrets } from '../../../common/io/node/crypto/secrets.ts';
 import type { Meta } from '../../../core/gossip/member.ts';
 import { load } from '../../config/load.test-helper.ts';
 import type { GossipConfig, ServerConfig } from '../../config/server-config.ts';
 import type { Replica } from '../../replica/replica.ts';
-import { MemberRole } from '../../runtime/roles/member.ts';
-import { StandaloneRole } from '../../runtime/roles/standalone.ts';
+import { standaloneGossipRole } from '../../runtime/roles/standalone.ts';
 import {
   fanoutOf,
   isSameMeta,
+  memberEndpoint,
   metaOf,
   observerEndpoint,
-  usesGossip,
   voterAddresses,
 } from './meta.ts';
 
@@ -46,39 +43,32 @@ function replicaOf(voters: readonly number[], role: 'leader' | 'follower' = 'fol
 
 function located(...lines: string[]) {
   const config = configOf(...lines);
-  const io = { clock: new SimClock(), secrets: new NodeSecrets() } as never;
   const { ensemble } = config;
-  const settings = { isStandalone: false, autoReplace: true, appliesLines: true };
-  const role =
-    ensemble === null
-      ? new StandaloneRole(io, null)
-      : new MemberRole(io, ensemble, new Uint8Array(16), config, null, settings, {
-          carried: null,
-        } as never);
+  const role = ensemble === null ? standaloneGossipRole(config) : { ...ensemble, trustsLog: false };
   return { config, role, gossip: config.gossip as GossipConfig };
 }
 
 const found = (): Promise<string> => Promise.resolve('10.0.0.9');
 
 describe('the gossip endpoint', () => {
-  it('comes from the second port of the own line', async () => {
-    const { gossip, role } = located(...SERVERS);
-    expect(await role.gossipEndpoint(gossip, found)).toEqual({
+  it('comes from the second port of the own line', () => {
+    const { config } = located(...SERVERS);
+    expect(memberEndpoint(config.ensemble)).toEqual({
       listenHost: '::2',
       host: '::2',
       port: 3888,
       bulkAddress: '[::2]:2888',
     });
     const everywhere = located(...SERVERS, 'quorumListenOnAllIPs=true');
-    expect(await everywhere.role.gossipEndpoint(everywhere.gossip, found)).toMatchObject({
+    expect(memberEndpoint(everywhere.config.ensemble)).toMatchObject({
       listenHost: undefined,
       host: '::2',
     });
   });
 
   it('comes from gossip.port and gossip.address for a standalone server', async () => {
-    const { gossip } = located('gossip.port=7', 'gossip.address=localhost');
-    expect(await located().role.gossipEndpoint(gossip, found)).toEqual({
+    const { gossip, role } = located('gossip.port=7', 'gossip.address=localhost');
+    expect(await role.gossipEndpoint(gossip, found)).toEqual({
       listenHost: 'localhost',
       host: 'localhost',
       port: 7,
@@ -104,14 +94,11 @@ describe('the gossip endpoint', () => {
   });
 
   it('is absent for a standalone server without a port, and when gossip is disabled', () => {
-    const part = (...lines: string[]): boolean => {
-      const { config, role } = located(...lines);
-      return usesGossip(config, role);
-    };
-    expect(part()).toBe(false);
-    expect(part('gossip.port=7', 'gossip.address=localhost')).toBe(true);
-    expect(part(...SERVERS)).toBe(true);
-    expect(part(...SERVERS, 'gossip.enabled=false')).toBe(false);
+    const lines = ['gossip.port=7', 'gossip.address=localhost'];
+    expect(located().role).toBeNull();
+    expect(located(...lines).role).not.toBeNull();
+    expect(located(...SERVERS).gossip).not.toBeNull();
+    expect(located(...SERVERS, 'gossip.enabled=false').gossip).toBeNull();
   });
 
   it('of each voter comes from the log once that has it, and from the files', () => {
@@ -133,7 +120,8 @@ describe('the gossip endpoint', () => {
     const moved = located('server.2=here:1:2', 'server.4=there:2888:3888').role;
     expect(voterAddresses(trusting(moved), membership)).toEqual(['zk4:3888', 'there:3888']);
     expect(voterAddresses(moved, membership)).toEqual(['here:2', 'there:3888']);
-    expect(voterAddresses(located().role, null)).toEqual([]);
+    const alone = located('gossip.port=7', 'gossip.address=localhost').role;
+    expect(voterAddresses(alone, null)).toEqual([]);
   });
 });
 

@@ -6,9 +6,8 @@ import { isPassingChange, type Meta } from '../../../core/gossip/member.ts';
 import { GOSSIP_TUNING } from '../../../core/gossip/options.ts';
 import { isVoterIn } from '../../../core/paxos/configuration.ts';
 import type { Membership } from '../../../core/state/membership.ts';
-import type { EnsembleConfig, GossipConfig, ServerConfig } from '../../config/server-config.ts';
+import type { EnsembleConfig, GossipConfig } from '../../config/server-config.ts';
 import type { Replica } from '../../replica/replica.ts';
-import type { EventLoopTurn } from '../../replica/turn.ts';
 
 /** Where this server listens for gossip, and the addresses that it advertises. */
 export interface GossipEndpoint {
@@ -27,20 +26,12 @@ export interface GossipRole {
   readonly servers: EnsembleConfig['servers'];
   /** No configuration names the server, and it cannot become a member. */
   readonly isDynamic: boolean;
-  readonly hasPeers: boolean;
   /** False while the addresses in the log may be those of another ensemble. */
   readonly trustsLog: boolean;
   /** The line at which peers reach a member behind a port mapping or NAT. */
   readonly publishedLine?: ServerLine | null;
-  /** Schedules output for the end of an event loop turn; shared with peer connections, if any. */
-  turn(): EventLoopTurn;
-  canGossip(gossip: GossipConfig): boolean;
   /** `findHost` returns the local address from which a voter is reached. */
   gossipEndpoint(gossip: GossipConfig, findHost: () => Promise<string>): Promise<GossipEndpoint>;
-}
-
-export function usesGossip({ gossip }: ServerConfig, role: GossipRole): boolean {
-  return gossip !== null && role.canGossip(gossip);
 }
 
 /** From `gossip.address` and `gossip.port`. */

@@ -1,19 +1,20 @@
 import type { Clock } from '../../../common/io/clock.ts';
 import type { Logger } from '../../../common/io/logger.ts';
 import { schedulerOf } from '../../../common/io/scheduler.ts';
+import type { Scope } from '../../../common/io/scope.ts';
 import { Quorums } from '../../../core/paxos/quorum.ts';
 import type { EnsembleConfig } from '../../config/server-config.ts';
 import type { Replica } from '../../replica/replica.ts';
 import type { Storage } from '../../storage/storage.ts';
 import type { PeerEndpoint } from '../transport/listener.ts';
 import type { PeerConnections } from '../transport/peers.ts';
-import type { VoterDisks } from './candidacy.ts';
 import {
   type Candidacy,
   defaultPriority,
   isQuorumFull,
   type Space,
   successorWithSpace,
+  type VoterDisks,
 } from './candidacy.ts';
 import { LeaderPlacement } from './placement.ts';
 import { LeaderTransfer } from './transfer.ts';
@@ -23,6 +24,7 @@ export interface MemberLeadershipOptions {
   readonly storage: Storage;
   readonly role: PeerEndpoint & { readonly config: Pick<EnsembleConfig, 'leaderPriority'> };
   readonly replica: Replica;
+  readonly scope: Scope;
   readonly peers: PeerConnections;
   /** Null if the peer is not connected, or runs a version that reports none. */
   readonly reportedBy: (serverId: number) => Candidacy | null;
@@ -34,11 +36,10 @@ export interface MemberLeadershipOptions {
 export class MemberLeadership implements VoterDisks {
   readonly transfer: LeaderTransfer;
   private readonly options: MemberLeadershipOptions;
-  private readonly stopChecks: () => void;
 
   constructor(options: MemberLeadershipOptions) {
     this.options = options;
-    const { role, replica, peers, storage } = options;
+    const { role, replica, peers, storage, scope } = options;
     const { clock, logger } = options.io;
     const { serverId } = role;
     const candidacyOf = (id: number): Candidacy => this.candidacyOf(id);
@@ -49,7 +50,7 @@ export class MemberLeadership implements VoterDisks {
       placement.check(1 + task.takeSkipped());
       if (!placement.hasPreferredVoter) task.rest();
     });
-    this.stopChecks = task.stop;
+    scope.own(task);
     this.transfer = new LeaderTransfer({
       self: role,
       clusterId: storage.identity.clusterId,
@@ -59,7 +60,7 @@ export class MemberLeadership implements VoterDisks {
       logger,
       candidacyOf,
     });
-    this.transfer.start();
+    scope.own(this.transfer).start();
     replica.paxos.campaignLast(this.priority === 0);
   }
 
@@ -93,11 +94,6 @@ export class MemberLeadership implements VoterDisks {
     // A promise would wait behind an append that has no space.
     const canPromise = !storage.log.isExhausted;
     return successorWithSpace(replica.paxos.status, (id) => this.candidacyOf(id), canPromise);
-  }
-
-  stop(): void {
-    this.stopChecks();
-    this.transfer.stop();
   }
 
   private readonly spaceOf = (id: number): Space => {

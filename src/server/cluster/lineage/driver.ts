@@ -5,9 +5,9 @@ import { Reader } from '../../../common/base/reader.ts';
 import type { BasicIo } from '../../../common/io/basic-io.ts';
 import { SCHEDULE } from '../../../common/io/schedule.ts';
 import { startTask } from '../../../common/io/scheduler.ts';
+import type { Scope } from '../../../common/io/scope.ts';
 import type { NamedServer } from '../../../common/protocol/ensemble-text.ts';
 import type { Configuration } from '../../../core/paxos/configuration.ts';
-import type { Membership } from '../../../core/state/membership.ts';
 import type { State } from '../../../core/state/state.ts';
 import type { Timeouts } from '../../config/timeouts.ts';
 import { REASONS } from '../../health/reasons.ts';
@@ -71,9 +71,6 @@ export interface LineageSelf {
   readonly line: string;
   readonly servers: readonly NamedServer[];
   readonly initialConfiguration: Configuration;
-  readonly config: { readonly mayHaveGrown?: boolean } | null;
-  /** The members in slot 1, if the log still has that entry. */
-  readonly firstMembership: Membership | null;
   readonly peerIo: PeerIo;
   readonly listener: PeerListener;
   readonly peerPoll: PeerPoll;
@@ -117,8 +114,7 @@ export class LineageDriver {
   private startedMs: number | null = null;
   private state: LineageState = FIRST_STATE;
   private isComparing = false;
-  private isStopped = false;
-  private stopRounds: (() => void) | null = null;
+  private readonly scope: Scope;
   /** Storage may close under a task, or the disk may be full. A later round tries again. */
   private readonly retry = (error: unknown) => this.io.logger.debug({ error }, 'lineage: retrying');
 
@@ -127,7 +123,10 @@ export class LineageDriver {
     io: LineageIo,
     directory: LineageDirectory,
     settings: JoinSettings,
+    scope: Scope,
   ) {
+    this.scope = scope;
+    scope.add(() => this.save());
     this.self = self;
     this.io = io;
     this.directory = directory;
@@ -194,7 +193,7 @@ export class LineageDriver {
     // An empty server has no data that another ensemble could replace.
     const isEmpty = this.clusterId === null && this.ancestors.length === 0;
     this.startedMs ??= isEmpty ? Number.NEGATIVE_INFINITY : this.io.clock.monotonicMs();
-    this.stopRounds = startTask(this.io.clock, 'lineage', () => this.round());
+    this.scope.add(startTask(this.io.clock, 'lineage', () => this.round()));
     this.round();
   }
 
@@ -205,20 +204,10 @@ export class LineageDriver {
     if (this.ancestors.length > 0) this.review();
   }
 
-  attach(instance: LineageInstance): void {
+  attach(instance: LineageInstance, until: Scope): void {
     this.localHistory.attach(instance);
+    until.add(() => this.localHistory.detach());
     this.round();
-  }
-
-  detach(): void {
-    this.localHistory.detach();
-  }
-
-  /** Resolves when nothing is being written any more. */
-  async stop(): Promise<void> {
-    this.isStopped = true;
-    this.stopRounds?.();
-    await this.save();
   }
 
   private get timeouts(): Timeouts {
@@ -327,13 +316,13 @@ export class LineageDriver {
   leave(): void {
     const reason = this.plan.conflict?.side === 'new' ? 'abandoned' : 'replaced';
     this.departure ??= this.setAsideRequest(reason, 'the operator chose the other ensemble');
-    this.io.clock.after(ROUND_MS / 4, () => this.round());
+    this.scope.after(this.io.clock, ROUND_MS / 4, () => this.round());
   }
 
   private setAsideRequest(reason: string, detail: string, isDue = () => true): StartOverRequest {
     const change = async (): Promise<void> => {
       // A role that still runs would write into the moved files, or create new ones beside them.
-      assert(this.isStopped, 'the data is set aside before its role has closed');
+      assert(this.scope.isEnded, 'the data is set aside before its role has closed');
       if (!isDue()) return;
       await this.directory.setAside({ reason, detail }).catch((error: unknown) => {
         this.io.logger.error({ error, reason: detail }, 'cannot change the data directory');
@@ -347,7 +336,7 @@ export class LineageDriver {
   /** Runs at each round, answer and command. Nothing else acts on what other servers say. */
   private review(): void {
     const { clusterId, neighbors } = this;
-    if (clusterId === null || this.departure || this.isStopped) return;
+    if (clusterId === null || this.departure || this.scope.isEnded) return;
     this.learn();
     const facts = this.gatherFacts();
     const { state, actions } = stepLineage(this.state, facts);
@@ -381,7 +370,7 @@ export class LineageDriver {
   }
 
   private gatherFacts(): StepFacts {
-    const { neighbors, self } = this;
+    const { neighbors } = this;
     const { instance } = this.localHistory;
     const membership = instance?.replica.state.membership;
     const isAlone = membership?.number === 1 && membership.members.length === 1;
@@ -393,8 +382,7 @@ export class LineageDriver {
       isRunning: instance !== null,
       nowMs: this.io.clock.monotonicMs(),
       timeouts: this.timeouts,
-      // Rescued data has no first membership.
-      isSoleCreator: isAlone && !!self.config?.mayHaveGrown && !!self.firstMembership,
+      isSoleCreator: isAlone && instance?.mayHaveGrown === true,
       conflicts: instance?.peering?.admissionStatus.conflicts ?? [],
     };
   }
@@ -417,7 +405,7 @@ export class LineageDriver {
   private round(): void {
     const { localHistory, neighbors, departure } = this;
     const { instance } = localHistory;
-    if (this.isStopped || this.clusterId === null) return;
+    if (this.scope.isEnded || this.clusterId === null) return;
     if (departure && this.mayDepart) instance?.startOver(departure).catch(this.retry);
     if (departure) return;
     this.review();

@@ -34,6 +34,8 @@ export interface LineageInstance {
   /** Null on a standalone server. */
   readonly peering: LineagePeering | null;
   readonly startOver: StartOver;
+  /** Voters may have been added since slot 1, which rescued data lacks. */
+  readonly mayHaveGrown?: boolean;
 }
 
 export type Memory = Pick<PeerNotes, 'used' | 'openings'>;

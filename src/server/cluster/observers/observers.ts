@@ -4,6 +4,7 @@ import { OBSERVERS_MAX } from '../../../common/base/limits.ts';
 import type { Clock } from '../../../common/io/clock.ts';
 import { SCHEDULE } from '../../../common/io/schedule.ts';
 import { startTask } from '../../../common/io/scheduler.ts';
+import type { Scope } from '../../../common/io/scope.ts';
 import type { Entry } from '../../../core/paxos/entry.ts';
 import type { Replica } from '../../replica/replica.ts';
 import { type FrameHandler, type FrameStream, FrameType } from '../transport/frames.ts';
@@ -30,6 +31,8 @@ export interface ObserverWrite {
 export interface ObserverMasterOptions {
   readonly io: PeerIo;
   readonly clock: Clock;
+  readonly replica: Replica;
+  readonly scope: Scope;
   readonly listener: PeerListener;
   readonly identity: Uint8Array;
   /** The last applied entry at startup. */
@@ -48,7 +51,6 @@ export class ObserverMaster {
   private readonly links = new Map<number, ObserverLink>();
   private readonly writes = new Map<number, ObserverWrite>();
   private readonly tail: ObserverLogTail;
-  private stopChecks: (() => void) | null = null;
   /** Consecutive checks at which this server could not send to the leader. */
   private unreachedChecks = 0;
   /** Why observers should use another server, because this one is not making progress. */
@@ -57,6 +59,15 @@ export class ObserverMaster {
   constructor(options: ObserverMasterOptions) {
     this.options = options;
     this.tail = new ObserverLogTail(options.applied);
+    const { listener, clock, replica, scope } = options;
+    listener.serve(Purpose.observing, (hello, frames) => this.accept(replica, hello, frames));
+    scope.add(() => {
+      listener.serve(Purpose.observing, null);
+      for (const link of [...this.links.values()]) link.close();
+    });
+    scope.add(
+      startTask(clock, 'observerKeepalives', (stalledMs) => this.check(replica, stalledMs > 0)),
+    );
   }
 
   get count(): number {
@@ -71,20 +82,6 @@ export class ObserverMaster {
   /** Observers report them only while this server has no leader. */
   get laterWrites(): ObserverWrite[] {
     return [...this.writes.values()];
-  }
-
-  start(replica: Replica): void {
-    const { listener, clock } = this.options;
-    listener.serve(Purpose.observing, (hello, frames) => this.accept(replica, hello, frames));
-    this.stopChecks = startTask(clock, 'observerKeepalives', (stalledMs) =>
-      this.check(replica, stalledMs > 0),
-    );
-  }
-
-  stop(): void {
-    this.stopChecks?.();
-    this.options.listener.serve(Purpose.observing, null);
-    for (const link of [...this.links.values()]) link.close();
   }
 
   /** Called with entries that are decided and locally durable. */

@@ -2,6 +2,7 @@ import type { Anchor } from '../../../common/base/anchor.ts';
 import type { Reader } from '../../../common/base/reader.ts';
 import { silentLogger } from '../../../common/io/logger.ts';
 import { SimClock } from '../../../common/io/memory/clock.ts';
+import { Scope } from '../../../common/io/scope.ts';
 import { type Ballot, NO_BALLOT } from '../../../core/paxos/ballot.ts';
 import { testCrc } from '../../../core/paxos/chain.test-helper.ts';
 import type { Entry, Unchained } from '../../../core/paxos/entry.ts';
@@ -91,10 +92,11 @@ export class TestVoter {
     const options = { io, clock, listener, identity, applied, isCatchingUp };
     this.observers = new ObserverMaster({
       ...options,
+      replica: Object.assign(this, { inbox: this }) as unknown as Replica,
+      scope: new Scope(),
       reachesLeader,
       isQuorumFull: () => this.isQuorumFull,
     });
-    this.observers.start(Object.assign(this, { inbox: this }) as unknown as Replica);
     void this.listener.open(`zk${id}`, 2888);
   }
 
@@ -134,6 +136,8 @@ export class TestObserver {
     const { clock, network } = world;
     const io = { ...world.io, network, turn: new EventLoopTurn(clock) };
     this.upstream = new Upstream({
+      replica: Object.assign(this, { inbox: this }) as unknown as Replica,
+      scope: new Scope(),
       lastWriteAfter: async () => null,
       io,
       clock,
@@ -150,7 +154,7 @@ export class TestObserver {
       tree: world.tree,
       onLost: () => this.told.push('lost'),
     });
-    this.upstream.start(Object.assign(this, { inbox: this }) as unknown as Replica);
+    this.upstream.seek();
   }
 
   get voter(): number | undefined {

@@ -15,6 +15,7 @@ import type { Reader } from '../../../common/base/reader.ts';
 import type { Clock } from '../../../common/io/clock.ts';
 import { checksIn, SCHEDULE } from '../../../common/io/schedule.ts';
 import { startTask } from '../../../common/io/scheduler.ts';
+import type { Scope } from '../../../common/io/scope.ts';
 import type { SessionReport } from '../../../core/liveness/messages.ts';
 import { type Ballot, NO_BALLOT } from '../../../core/paxos/ballot.ts';
 import { takeEntries } from '../../../core/paxos/codec.ts';
@@ -47,6 +48,8 @@ const LEADERLESS_CHECKS = checksIn('upstream', 500);
 export interface UpstreamOptions {
   readonly io: PeerIo;
   readonly clock: Clock;
+  readonly replica: Replica;
+  readonly scope: Scope;
   readonly hello: Omit<Hello, 'purpose' | 'toServerId'>;
   /** The voters, from the log or from the last member that was asked. */
   readonly voters: () => readonly PeerAddress[];
@@ -76,14 +79,13 @@ export class Upstream implements PeerPort, UpstreamListener {
   private readonly divergenceCheck = new LogDivergenceCheck();
   /** The last voter whose state was found to differ. */
   private doubted: number | null = null;
-  private replica: Replica | null = null;
+  private readonly replica: Replica;
   private current: UpstreamLink | null = null;
   /** A link being opened. The current one stays in use until this one is welcomed. */
   private candidate: UpstreamLink | null = null;
   private nextVoter: number;
   private readonly backoff = new Backoff(RETRY_MS_MIN, RETRY_MS_MAX);
   private stopRetry: (() => void) | null = null;
-  private stopChecks: (() => void) | null = null;
   private checks = 0;
   /** Consecutive checks at which no leader was known. */
   private checksLeaderless = 0;
@@ -101,6 +103,7 @@ export class Upstream implements PeerPort, UpstreamListener {
 
   constructor(options: UpstreamOptions) {
     this.options = options;
+    this.replica = options.replica;
     this.nextVoter = options.random(1_000_000);
     const { nowMs, timeouts } = options.io;
     this.logSource = new LogSourceSelector(options.tree, nowMs, timeouts.configured.treeLagMs);
@@ -109,32 +112,25 @@ export class Upstream implements PeerPort, UpstreamListener {
       random: options.random,
       voters: () => options.voters().filter(({ serverId }) => !this.isDoubted(serverId)),
       dialTrial: (member, attempt) => this.dial(member, attempt, null),
-      backlogBytes: () => this.replica?.forwardedBytes ?? 0,
+      backlogBytes: () => this.replica.forwardedBytes,
       onDrainEnded: () => {
         this.catchUp();
-        this.replica?.turn.wake();
+        this.replica.turn.wake();
       },
     });
     this.puller = new SlotPuller({
       clock: options.clock,
       tree: options.tree,
       link: () => (this.logSource.isUsed ? this.current : null),
-      decidedSlot: () => this.replica?.paxos.status.decidedSlot ?? 0,
+      decidedSlot: () => this.replica.paxos.status.decidedSlot,
     });
+    const { scope, clock } = options;
+    scope.add(() => this.close());
+    scope.add(startTask(clock, 'upstream', (stalledMs) => this.check(stalledMs > 0)));
   }
 
-  start(replica: Replica): void {
-    const { clock } = this.options;
-    this.replica = replica;
-    this.stopChecks = startTask(clock, 'upstream', (stalledMs) => this.check(stalledMs > 0));
-    this.seek();
-  }
-
-  stop(): void {
-    this.stopChecks?.();
-    this.stopRetry?.();
+  private close(): void {
     this.puller.stop();
-    this.replica = null;
     this.survey.restart();
     this.candidate?.close();
     this.current?.close();
@@ -164,7 +160,7 @@ export class Upstream implements PeerPort, UpstreamListener {
   /** Subscribes to missing entries, unless gossip, the voter or a fetch already supplies them. */
   catchUp(): void {
     const { current, replica } = this;
-    if (current === null || replica === null || this.logSource.isUsed) return;
+    if (current === null || this.logSource.isUsed) return;
     if (current.isFed || this.options.isFetching() || this.survey.holdsEntries) return;
     current.follow(replica.paxos.status.decidedSlot);
   }
@@ -233,7 +229,7 @@ export class Upstream implements PeerPort, UpstreamListener {
     this.reportedSlot = 0;
     this.logSource.voterLost();
     this.gone = link.member.serverId;
-    this.replica?.follow(null, NO_BALLOT);
+    this.replica.follow(null, NO_BALLOT);
     if (this.candidate === null) this.seek();
   }
 
@@ -245,12 +241,12 @@ export class Upstream implements PeerPort, UpstreamListener {
     if (link !== this.current) return;
     if (link.leaderId !== this.leaderId) this.survey.restart();
     this.leaderId = link.leaderId ?? this.leaderId;
-    this.replica?.follow(link.leaderId, link.ballot);
+    this.replica.follow(link.leaderId, link.ballot);
   }
 
   onReadIndex(link: UpstreamLink, number: number, slot: number): void {
     const { replica } = this;
-    if (link !== this.current || replica === null) return;
+    if (link !== this.current) return;
     replica.inbox.onReadIndex(number, slot);
     this.takeProgress(replica, slot, true);
   }
@@ -262,7 +258,7 @@ export class Upstream implements PeerPort, UpstreamListener {
 
   onNews(link: UpstreamLink, type: number, payload: Reader): void {
     const { replica } = this;
-    if (link !== this.current || replica === null) return;
+    if (link !== this.current) return;
     switch (type) {
       case FrameType.voterDigests:
         this.digestCheck.record(link.member.serverId, takeDigests(payload));
@@ -294,7 +290,6 @@ export class Upstream implements PeerPort, UpstreamListener {
   /** The entries that `from` sent after `after` did not fit the local log. */
   refused(from: number, after: Anchor): void {
     const { replica } = this;
-    if (replica === null) return;
     const { learnFrom } = replica.paxos.status;
     const isOther = this.divergenceCheck.compare(from, after, learnFrom, this.voterIds);
     if (isOther) replica.digests.onOtherLog(learnFrom.slot);
@@ -306,7 +301,7 @@ export class Upstream implements PeerPort, UpstreamListener {
 
   private compare(): void {
     const right = this.digestCheck.judge(this.voterIds);
-    if (right !== null) this.replica?.digests.onDigestMismatch(right);
+    if (right !== null) this.replica.digests.onDigestMismatch(right);
   }
 
   private takeProgress(replica: Replica, slot: number, isWaitedFor: boolean): void {
@@ -335,7 +330,7 @@ export class Upstream implements PeerPort, UpstreamListener {
   }
 
   /** Connects to the next voter in turn, and to the leader only after the followers have failed. */
-  private seek(): void {
+  seek(): void {
     const all = this.options.voters();
     const present = this.current?.member.serverId ?? this.gone;
     this.gone = null;
@@ -370,10 +365,10 @@ export class Upstream implements PeerPort, UpstreamListener {
   }
 
   private retry(): void {
-    const { clock, onLost } = this.options;
-    if (this.replica === null) return;
+    const { clock, scope, onLost } = this.options;
+    if (scope.isEnded) return;
     this.stopRetry?.();
-    this.stopRetry = clock.after(this.backoff.delay, () => {
+    this.stopRetry = scope.after(clock, this.backoff.delay, () => {
       if (this.candidate === null && this.current === null) this.seek();
     });
     if (this.backoff.next() === RETRY_MS_MAX) onLost();
@@ -383,7 +378,7 @@ export class Upstream implements PeerPort, UpstreamListener {
     const { current, replica } = this;
     const nowMs = this.options.io.nowMs();
     // After a local stall, keepalives are still in the socket, so skip this check.
-    if (replica === null || wasStalled) return;
+    if (wasStalled) return;
     this.giveUpUnwelcome();
     if (current === null || current !== this.current) return;
     if (this.isPaused && !this.readsOn(current, replica, nowMs)) return;

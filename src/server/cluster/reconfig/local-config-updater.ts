@@ -1,6 +1,11 @@
+import type { ListenOptions } from '../../../common/io/network.ts';
+import type { Scope } from '../../../common/io/scope.ts';
 import type { EnsembleText, NamedServer } from '../../../common/protocol/ensemble-text.ts';
-import type { ClientAddress, ServerLine } from '../../../common/protocol/server-line.ts';
-import { clientPartOf } from '../../../common/protocol/server-line.ts';
+import {
+  type ClientAddress,
+  clientPartOf,
+  type ServerLine,
+} from '../../../common/protocol/server-line.ts';
 import { type Membership, membershipText } from '../../../core/state/membership.ts';
 import type { EnsembleConfig } from '../../config/server-config.ts';
 import type { PeerNotesStore } from '../admission/peer-notes-store.ts';
@@ -48,7 +53,7 @@ export class LocalConfigUpdater {
   private readonly io: UpdaterIo;
   private readonly config: EnsembleConfig;
   private readonly peers: PeerListener;
-  private readonly memory: () => Memory;
+  private readonly memory: Memory;
   private readonly published: PublishedAddress;
   private readonly configured: NamedServer;
   private servers: readonly NamedServer[];
@@ -58,24 +63,28 @@ export class LocalConfigUpdater {
   private pending: Promise<unknown> = Promise.resolve();
   private cancelRetry: (() => void) | null = null;
   private lastErrors = '';
-  private isClosed = false;
+  private readonly scope: Scope;
 
   constructor(
     io: UpdaterIo,
-    config: EnsembleConfig,
-    peers: PeerListener,
+    { config, listener }: { readonly config: EnsembleConfig; readonly listener: PeerListener },
     published: PublishedAddress,
-    memory: () => Memory,
+    memory: Memory,
+    scope: Scope,
+    carried?: Placement,
   ) {
+    this.scope = scope;
     this.memory = memory;
     this.io = io;
     this.config = config;
-    this.peers = peers;
+    this.peers = listener;
     this.published = published;
     this.servers = config.servers;
     const own = this.ownIn(config.servers);
     if (own === undefined) throw new Error(`no server line names server ${config.serverId}`);
     this.bound = this.configured = own;
+    Object.assign(this, carried);
+    scope.add(() => this.pending);
   }
 
   get placement(): Placement {
@@ -83,19 +92,13 @@ export class LocalConfigUpdater {
     return { bound, servers, previous, logged };
   }
 
-  /** Listens where the server did before it installed a snapshot. `follow` retries a failure. */
-  async resume(placement: Placement): Promise<void> {
-    Object.assign(this, placement);
-    await this.listenForPeers(this.bound);
-  }
-
   /** `onMoved` is called if the peer addresses change. */
   follow(membership: Membership | null, clients: ClientPorts, onMoved: () => void): void {
     this.pending = this.pending.then(async () => {
-      if (this.isClosed) return;
+      if (this.scope.isEnded) return;
       if (membership !== null) {
         await this.reviewOwnLine(membership);
-        if (this.isClosed) return;
+        if (this.scope.isEnded) return;
         if (this.config.mayHaveGrown) await this.adopt(membership);
         this.previous = membership;
       }
@@ -104,14 +107,10 @@ export class LocalConfigUpdater {
       if (!sameAddresses(before, { ...this.bound, ...clientPartOf(before) })) onMoved();
       this.cancelRetry?.();
       if (isBound) return;
-      this.cancelRetry = this.io.clock.after(RETRY_MS, () => this.follow(null, clients, onMoved));
+      this.cancelRetry = this.scope.after(this.io.clock, RETRY_MS, () =>
+        this.follow(null, clients, onMoved),
+      );
     });
-  }
-
-  async close(): Promise<void> {
-    this.isClosed = true;
-    await this.pending;
-    this.cancelRetry?.();
   }
 
   private ownIn(servers: readonly NamedServer[]): NamedServer | undefined {
@@ -127,7 +126,7 @@ export class LocalConfigUpdater {
     const wasBound =
       before !== undefined && [own, this.logged ?? own].some((one) => binds(one, before));
     const moves = config.mayHaveGrown === true && wasBound;
-    const mayDial = this.memory().trustsLog;
+    const mayDial = this.memory.trustsLog;
     await this.published.review({ own, logged, before, moves, mayDial }, previous === null);
   }
 
@@ -140,23 +139,21 @@ export class LocalConfigUpdater {
       (previous ?? membership).members.some(
         (old) => old.id === member.id && sameAddresses(old, member),
       );
-    const members = membership.members.filter(
-      (one) => this.memory().trustsLog || !isInherited(one),
-    );
+    const members = membership.members.filter((one) => this.memory.trustsLog || !isInherited(one));
     const own = this.ownIn(members);
     // A learner or a removed server needs its own line to start again.
     if (own === undefined || membership.number === 1) return;
     if (previous === null) this.logged = await this.bindable(own);
     else if (!sameAddresses(own, this.ownIn(previous.members) ?? own)) {
       this.logged = undefined;
-      this.memory().ownLoggedLine(this.configured, own);
+      this.memory.ownLoggedLine(this.configured, own);
     }
     const isOutdated =
       previous === null
         ? members.some((member) => !servers.some(({ id }) => id === member.id))
         : membershipText({ ...previous, version }) !== membershipText(membership);
     // Stored by 0.2.0: files in which this server's line kept its address after a change to a name.
-    const lacksOwnName = this.published.isStoredAlias && this.memory().trustsLog;
+    const lacksOwnName = this.published.isStoredAlias && this.memory.trustsLog;
     if (!isOutdated && !lacksOwnName) return;
     const mapped = this.published.known.line === null ? undefined : own.id;
     const before = (previous ?? membership).members.map((member) =>
@@ -169,7 +166,7 @@ export class LocalConfigUpdater {
   /** The part of this server's line in the log that is not published by a port mapping or NAT. */
   private async bindable(logged: NamedServer): Promise<NamedServer | undefined> {
     // A copy on the same host would take the ports of its source.
-    if (!this.memory().ownsLoggedLine(this.configured)) return undefined;
+    if (!this.memory.ownsLoggedLine(this.configured)) return undefined;
     if (this.published.known.line !== null && !binds(this.configured, logged)) return undefined;
     for (const part of ['client', 'secureClient'] as const) {
       const host = logged[part]?.host;
@@ -194,17 +191,11 @@ export class LocalConfigUpdater {
     }
   }
 
-  private listenForPeers({ addresses }: NamedServer): Promise<Error[]> {
-    const ports = addresses.map(({ quorumPort }) => quorumPort);
-    const extra = this.logged?.addresses.filter((one) => !ports.includes(one.quorumPort)) ?? [];
-    return this.peers.listenOn(quorumSockets(this.config, [...addresses, ...extra]));
-  }
-
   /** True if every address is bound. */
   private async listen(clients: ClientPorts): Promise<boolean> {
     const { logged, configured } = this;
     const own = this.ownIn(this.servers) ?? configured;
-    const errors = await this.listenForPeers(own);
+    const errors = await this.peers.listenOn(peerSockets(this.config, own, logged));
     if (errors.length === 0) this.bound = own;
     // Flags may override the client address of the configured line.
     const [moved = null, additional = null] = [own.client, logged?.client ?? null].map((client) =>
@@ -221,4 +212,15 @@ export class LocalConfigUpdater {
     this.lastErrors = reason;
     return reason === '';
   }
+}
+
+/** The quorum addresses of `own`, and those of the line in the log that have other ports. */
+export function peerSockets(
+  config: EnsembleConfig,
+  own: NamedServer,
+  logged: NamedServer | undefined,
+): ListenOptions[] {
+  const ports = own.addresses.map(({ quorumPort }) => quorumPort);
+  const extra = logged?.addresses.filter(({ quorumPort }) => !ports.includes(quorumPort)) ?? [];
+  return quorumSockets(config, [...own.addresses, ...extra]);
 }

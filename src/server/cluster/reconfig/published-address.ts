@@ -1,6 +1,7 @@
 import { sameBytes } from '../../../common/base/bytes.ts';
 import { errorOf } from '../../../common/base/error-of.ts';
 import type { BasicIo } from '../../../common/io/basic-io.ts';
+import type { Scope } from '../../../common/io/scope.ts';
 import {
   hasWildcard,
   isWildcardHost,
@@ -46,16 +47,24 @@ export interface Publication {
  * directory must not dial it to find out.
  */
 export class PublishedAddress {
-  known: Publication = { line: null, stored: '', isNew: false };
+  readonly known: Publication;
   /** Stored by 0.2.0: a line that is only another name of the bound address. */
   isStoredAlias = false;
   private readonly io: PublishedAddressIo;
   private readonly self: PeerPoller & { readonly peerPoll: PeerPoll };
   private readonly dataDir: string;
-  private isStopped = false;
+  private readonly scope: Scope;
   private cancelRetry: (() => void) | null = null;
 
-  constructor(io: PublishedAddressIo, self: PublishedAddress['self'], dataDir: string) {
+  constructor(
+    io: PublishedAddressIo,
+    self: PublishedAddress['self'],
+    dataDir: string,
+    known: Publication,
+    scope: Scope,
+  ) {
+    this.known = known;
+    this.scope = scope;
     this.io = io;
     this.self = self;
     this.dataDir = dataDir;
@@ -72,15 +81,10 @@ export class PublishedAddress {
     const mayBePublished = text !== addressText(own) && (isStored || !isKnown);
     const isAlias = mayBePublished && (await this.isAlias(own, logged));
     const isPublished = mayBePublished && !isAlias && (isStored || (await this.test(change)));
-    if (this.isStopped) return;
+    if (this.scope.isEnded) return;
     this.isStoredAlias = isStored && isAlias;
     this.known.line = isPublished ? logged : null;
     if (isPublished && !isStored) await this.save(text);
-  }
-
-  stop(): void {
-    this.isStopped = true;
-    this.cancelRetry?.();
   }
 
   private async test({ own, logged, before, moves, mayDial }: LoggedChange): Promise<boolean> {
@@ -134,7 +138,7 @@ export class PublishedAddress {
       await writePublishedLine(disk, this.dataDir, this.known.stored);
     } catch (error) {
       const retry = (): void => void this.write().catch(() => {});
-      if (!this.isStopped) this.cancelRetry = clock.after(RETRY_MS, retry);
+      this.cancelRetry = this.scope.after(clock, RETRY_MS, retry);
       throw error;
     }
   }

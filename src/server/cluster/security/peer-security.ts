@@ -2,6 +2,7 @@ import { assert } from '../../../common/base/assert.ts';
 import type { BasicIo } from '../../../common/io/basic-io.ts';
 import type { Ciphers } from '../../../common/io/ciphers.ts';
 import type { Network, Stream } from '../../../common/io/network.ts';
+import type { Scope } from '../../../common/io/scope.ts';
 import type {
   PeerHandshake,
   QuorumPeers,
@@ -38,11 +39,11 @@ export interface PeerSecurityIo extends Pick<BasicIo, 'clock' | 'secrets' | 'log
 type Config = Pick<ServerConfig, 'quorumTls' | 'quorumAuth'>;
 type KeyListener = (keys: readonly Uint8Array[]) => void;
 
-/** What a role knows of its ensemble, apart from the log. Both may change while it runs. */
-interface ConfiguredServers {
-  readonly servers: readonly NamedServer[];
-  /** Whether the addresses in the log may be dialled. */
-  readonly trustsLog: boolean;
+/** The members in the log. Both facts may change while the server runs. */
+interface LoggedMembers {
+  readonly membership: () => Membership | null;
+  /** Whether their addresses may be dialled. */
+  readonly trustsLog: () => boolean;
 }
 
 /** Applies `sslQuorum` and `quorum.auth.*` to the quorum port and to gossip. */
@@ -54,21 +55,22 @@ export class PeerSecurity implements PeerAuthorizer, QuorumPeers {
   private readonly refusalLog: RefusalLog;
   private readonly listeners = new Set<KeyListener>();
   /** Null until `start`. A take-over tries its credentials before that. */
-  private configured: ConfiguredServers | null = null;
+  private servers: (() => readonly NamedServer[]) | null = null;
   /** Null until the log has been recovered. */
-  private membership: (() => Membership | null) | null = null;
-  private readonly unsubscribe: (() => void) | undefined;
+  private log: LoggedMembers | null = null;
+  private readonly scope: Scope;
   private exchange: GossipKeyExchange | null = null;
   private check: NewCredentialsCheck | null = null;
 
-  constructor(config: Config, io: PeerSecurityIo) {
+  constructor(config: Config, io: PeerSecurityIo, scope: Scope) {
+    this.scope = scope;
     this.config = config;
     this.io = io;
     this.isDialled = [config.quorumTls, config.quorumAuth].some((layer) => layer?.isDialled);
     this.ring = new KeyRing(io.clock, io.secrets);
     this.refusalLog = new RefusalLog(io.clock, io.logger);
     io.security.setPeers(this);
-    this.unsubscribe = io.keyFile?.onKeys(() => this.notify());
+    if (io.keyFile !== undefined) scope.add(io.keyFile.onKeys(() => this.notify()));
   }
 
   /** Gossip's keys. The first encrypts. Plaintext passes only if every protection allows it. */
@@ -130,40 +132,35 @@ export class PeerSecurity implements PeerAuthorizer, QuorumPeers {
   /** Call before the listener opens. */
   start(
     role: Pick<GossipKeyExchangeOptions, 'io' | 'listener' | 'serverId' | 'isDynamic'>,
-    configured: ConfiguredServers,
+    servers: () => readonly NamedServer[],
   ): void {
-    this.configured = configured;
-    this.check = new NewCredentialsCheck({ ...role, clock: this.io.clock });
-    this.exchange = new GossipKeyExchange({
-      ...role,
-      clock: this.io.clock,
-      ring: this.ring,
-      monitor: this.check,
-      members: () => this.members(configured.trustsLog),
-      onChange: () => this.notify(),
-    });
-  }
-
-  setMembership(membership: () => Membership | null): void {
-    this.membership = membership;
-    this.exchange?.subscribe();
-  }
-
-  stop(): void {
-    this.unsubscribe?.();
+    const { scope, ring } = this;
+    const { clock } = this.io;
+    this.servers = servers;
+    this.check = scope.own(new NewCredentialsCheck({ ...role, clock }));
+    this.exchange = scope.own(
+      new GossipKeyExchange({
+        ...role,
+        clock,
+        ring,
+        monitor: this.check,
+        members: () => this.members(this.log?.trustsLog() === true),
+        onChange: () => this.notify(),
+      }),
+    );
     // The log pin may still dial through `network`, which must not keep the state in memory.
-    this.configured &&= { servers: this.configured.servers, trustsLog: false };
-    this.membership = null;
-    this.exchange?.stop();
-    this.exchange = null;
-    this.check?.stop();
-    this.check = null;
+    scope.add(() => (this.servers = this.log = this.check = this.exchange = null));
+  }
+
+  follow(log: LoggedMembers): void {
+    this.log = log;
+    this.exchange?.subscribe();
   }
 
   /** A trusted certificate is not a role: to act as a member, it must name that member's host. */
   authorize({ serverId, purpose }: Hello, stream: Stream): string | null {
     // Without the server lines, no id would have an owner, and any certificate would pass.
-    assert(this.configured !== null, 'the quorum port has opened before its security has started');
+    assert(this.servers !== null, 'the quorum port has opened before its security has started');
     const matchesHost = stream.credentials?.matchesHost;
     const isChecked =
       this.io.security.quorumTls?.verifiesCallers && !traitsOf(purpose).isForObservers;
@@ -176,8 +173,8 @@ export class PeerSecurity implements PeerAuthorizer, QuorumPeers {
 
   /** From both the files and the log, which differ while a server moves. */
   private members(withLog = true): MemberAddress[] {
-    const logged = withLog ? (this.membership?.()?.members ?? []) : [];
-    return [...(this.configured?.servers ?? []), ...logged].flatMap(({ id, addresses }) =>
+    const logged = withLog ? (this.log?.membership()?.members ?? []) : [];
+    return [...(this.servers?.() ?? []), ...logged].flatMap(({ id, addresses }) =>
       addresses
         .filter(({ host }) => !isWildcardHost(host))
         .map(({ host, quorumPort }) => ({ serverId: id, host, port: quorumPort })),

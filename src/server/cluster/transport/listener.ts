@@ -175,6 +175,7 @@ export class PeerListener {
 
   async close(): Promise<void> {
     this.acceptances.clear();
+    this.callerChecks = null;
     for (const frames of [...this.unidentified, ...this.known.keys()]) frames.destroy();
     await this.sockets.close();
   }

@@ -11,6 +11,7 @@ import { NodeClock } from '../../../common/io/node/clock.ts';
 import { NodeCiphers } from '../../../common/io/node/crypto/ciphers.ts';
 import { NodeSecrets } from '../../../common/io/node/crypto/secrets.ts';
 import { NodeNetwork } from '../../../common/io/node/network.ts';
+import { Scope } from '../../../common/io/scope.ts';
 import type { SessionReport } from '../../../core/liveness/messages.ts';
 import type { Ballot } from '../../../core/paxos/ballot.ts';
 import type { StateDigest } from '../../replica/digests/digest-votes.ts';
@@ -120,7 +121,10 @@ async function side(
   const listener = new PeerListener(io, id, null);
   await listener.open('127.0.0.1', 0);
   const identity = new Uint8Array(16).fill(id);
+  const [ears, scope] = [new Ears(), new Scope()];
   const peers = new PeerConnections({
+    replica: { inbox: ears } as unknown as Replica,
+    scope,
     io,
     clock,
     listener,
@@ -138,9 +142,7 @@ async function side(
     onArchived: () => {},
     hasDiskSpace: () => room.isThere,
   });
-  const ears = new Ears();
-  peers.start({ inbox: ears } as unknown as Replica);
-  return { peers, ears, listener, identity, room, io };
+  return { peers, scope, ears, listener, identity, room, io };
 }
 
 it('messages arrive unchanged, and a long report is split into bounded frames', async () => {
@@ -171,8 +173,8 @@ it('messages arrive unchanged, and a long report is split into bounded frames', 
   ]);
   const all = reports.flatMap(([, some]) => some);
   expect(all.findIndex(({ high, low }, i) => high !== ~i || low !== i)).toBe(-1);
-  for (const { peers, listener } of [one, two]) {
-    peers.stop();
+  for (const { scope, listener } of [one, two]) {
+    void scope.end();
     await listener.close();
   }
 });
@@ -187,8 +189,8 @@ it('members report whether they have disk space for the log', async () => {
   one.room.isThere = false;
   await expect.poll(() => two.peers.hasDiskSpace(1), { timeout: 60_000 }).toBe(false);
   expect(two.peers.isFull(1)).toBe(true);
-  for (const { peers, listener } of [one, two]) {
-    peers.stop();
+  for (const { scope, listener } of [one, two]) {
+    void scope.end();
     await listener.close();
   }
 });
@@ -264,7 +266,7 @@ it.each(Object.entries(NETWORKS))(
     let nowMs = 0;
     const [one, two] = [await side(1, clock, network), await side(2, clock, network, () => nowMs)];
     onTestFinished(async () => {
-      for (const { peers } of [one, two]) peers.stop();
+      for (const { scope } of [one, two]) void scope.end();
       for (const { listener } of [one, two]) await listener.close();
     });
     const link = await limitedLink(two.listener.port);
@@ -297,7 +299,7 @@ async function pair(name: string) {
   const one = await side(1, clock, network);
   const two = await side(2, clock, network);
   onTestFinished(async () => {
-    for (const { peers } of [one, two]) peers.stop();
+    for (const { scope } of [one, two]) void scope.end();
     for (const { listener } of [one, two]) await listener.close();
   });
   const link = await limitedLink(two.listener.port);
@@ -362,9 +364,9 @@ it.each([
   ['with a process is welcomed', new Uint8Array(16), ACCEPTED],
   ['without a process is refused', undefined, [FrameType.refused]],
 ])('a hello %s', async (_, process, expected) => {
-  const { peers, listener, io, identity } = await side(2);
+  const { scope, listener, io, identity } = await side(2);
   onTestFinished(async () => {
-    peers.stop();
+    void scope.end();
     await listener.close();
   });
   const about = { purpose: Purpose.messages, clusterId: null, serverId: 1, toServerId: 2 };

@@ -4,6 +4,7 @@ import type { Writer } from '../../../common/base/writer.ts';
 import type { Clock } from '../../../common/io/clock.ts';
 import type { Peer } from '../../../common/io/network.ts';
 import { schedulerOf, startTask } from '../../../common/io/scheduler.ts';
+import type { Scope } from '../../../common/io/scope.ts';
 import type { Confirmation, SessionReport } from '../../../core/liveness/messages.ts';
 import type { Ballot } from '../../../core/paxos/ballot.ts';
 import { decodeMessage, encodeMessage, putBallot } from '../../../core/paxos/codec.ts';
@@ -36,6 +37,8 @@ export interface PeerAddress {
 export interface PeerConnectionsOptions {
   readonly io: PeerIo;
   readonly clock: Clock;
+  readonly replica: Replica;
+  readonly scope: Scope;
   readonly listener: PeerListener;
   readonly serverId: number;
   readonly identity: Uint8Array;
@@ -74,30 +77,25 @@ export class PeerConnections implements PeerPort, Connections {
   private readonly diskSpace = new Map<number, boolean>();
   /** Peers whose outgoing connection was silent beyond the normal limit at the last check. */
   private readonly overdue = new Set<number>();
-  private replica: Replica | null = null;
-  private stopChecks: (() => void) | null = null;
+  private readonly replica: Replica;
 
+  /** Accepts connections and passes their messages to the replica, until the scope ends. */
   constructor(options: PeerConnectionsOptions) {
+    const { listener, clock, scope } = options;
     this.options = options;
-  }
-
-  /** Starts accepting connections and passing their messages to `replica`. */
-  start(replica: Replica): void {
-    const { listener, clock } = this.options;
-    this.replica = replica;
+    this.replica = options.replica;
     listener.serve(Purpose.messages, (hello, frames) => this.accept(hello, frames));
-    this.stopChecks = startTask(clock, 'peerKeepalives', (stalledMs) => this.check(stalledMs > 0));
+    scope.add(() => this.close());
+    scope.add(startTask(clock, 'peerKeepalives', (stalledMs) => this.check(stalledMs > 0)));
   }
 
-  stop(): void {
-    this.stopChecks?.();
+  private close(): void {
     this.options.listener.serve(Purpose.messages, null);
     for (const link of this.outgoing.values()) link.close();
     for (const { frames } of this.incoming.values()) frames.destroy();
     this.outgoing.clear();
     this.incoming.clear();
     this.diskSpace.clear();
-    this.replica = null;
   }
 
   /** Sets the peers. Links to removed members and to outdated addresses are closed. */
@@ -132,7 +130,7 @@ export class PeerConnections implements PeerPort, Connections {
       caller.frames.noteRawBytes();
       if (caller.partialReads === caller.frames.partialReads) continue;
       caller.partialReads = caller.frames.partialReads;
-      this.replica?.inbox.onBytes(id);
+      this.replica.inbox.onBytes(id);
       onArriving(id, caller.frames);
     }
   }
@@ -340,11 +338,11 @@ export class PeerConnections implements PeerPort, Connections {
       onFrame: (type, payload) => this.receiveReturned(id, type, payload),
       onOpen: () => {
         gate.changed(id);
-        this.replica?.inbox.onConnected(id);
+        this.replica.inbox.onConnected(id);
       },
       onClosed: () => {
         gate.changed(id);
-        this.replica?.inbox.onDisconnected(id);
+        this.replica.inbox.onDisconnected(id);
       },
     });
     this.outgoing.set(id, link);
@@ -370,19 +368,19 @@ export class PeerConnections implements PeerPort, Connections {
     frames.end();
     onCaller(hello, true);
     this.outgoing.get(id)?.hurry(hello.process);
-    this.replica?.inbox.onReturnPathChanged(id);
+    this.replica.inbox.onReturnPathChanged(id);
     return {
       poolsFrames: true,
       onFrame: (type, payload, buffer) => this.receive(caller, type, payload, buffer),
-      onLongMessage: (message, buffer) => this.replica?.inbox.onMessage(id, message, buffer),
+      onLongMessage: (message, buffer) => this.replica.inbox.onMessage(id, message, buffer),
       onClose: () => {
         if (this.incoming.get(id) !== caller) return;
         this.incoming.delete(id);
         this.diskSpace.delete(id);
         gate.changed(id);
         onCaller(hello, false);
-        this.replica?.inbox.onReturnPathChanged(id);
-        this.replica?.inbox.onDisconnected(id);
+        this.replica.inbox.onReturnPathChanged(id);
+        this.replica.inbox.onDisconnected(id);
       },
     };
   }
@@ -408,7 +406,6 @@ export class PeerConnections implements PeerPort, Connections {
     const { replica } = this;
     const { gate } = this.options;
     const from = caller.hello.serverId;
-    if (replica === null) return;
     switch (type) {
       case FrameType.alive:
         this.diskSpace.set(from, payload.bool());
@@ -459,7 +456,6 @@ export class PeerConnections implements PeerPort, Connections {
   }
 
   private receiveReturned(from: number, type: number, payload: Reader): void {
-    if (this.replica === null) return;
     receiveSessionFrame(this.replica.inbox, from, type, payload, this.isOneProcess(from));
   }
 

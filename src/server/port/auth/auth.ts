@@ -3,6 +3,7 @@ import { utf8Decode, utf8Encode } from '../../../common/base/utf8.ts';
 import type { Secrets } from '../../../common/io/secrets.ts';
 import type { Identity } from '../../../common/protocol/acl.ts';
 import { ANY_SASL_USER, type Identities, URI_SCHEME } from '../../../core/state/identities.ts';
+import type { ServerConfig } from '../../config/server-config.ts';
 
 const IDENTITY_CHARS_MAX = 256;
 
@@ -25,6 +26,16 @@ export interface AuthOptions {
   readonly x509SuperUser?: string | null;
   /** The token that proves local read access to the data directory. Null disables local access. */
   readonly localToken: string | null;
+}
+
+export function authOptionsOf(config: ServerConfig, localToken: string | null): AuthOptions {
+  return {
+    digestEnabled: config.digestEnabled,
+    digestAlgorithm: config.digestAlg,
+    x509SuperUser: config.clientTls?.superUser ?? null,
+    superDigest: config.superDigest ?? null,
+    localToken,
+  };
 }
 
 /** Turns the credentials of auth packets into identities. */

@@ -40,7 +40,7 @@ export interface DigestCheckOptions {
   readonly isDynamic: boolean;
   readonly state: { readonly digestHigh: number; readonly digestLow: number };
   readonly paxos: Pick<PaxosStatus, 'isAlone' | 'configuration'>;
-  readonly peers: Pick<PeerPort, 'sendDigests' | 'sendDigestMismatch'>;
+  readonly peers: () => Pick<PeerPort, 'sendDigests' | 'sendDigestMismatch'>;
   readonly onFatal: (error: Error) => void;
   /** Digests differ at `slot` and none has a majority. Called with null when that is resolved. */
   readonly onDispute: (slot: number | null) => void;
@@ -131,7 +131,7 @@ export class DigestCheck {
     const { leaderId, ballot } = this;
     if (leaderId === null || ballot === null || digests.length === 0) return;
     if (leaderId === serverId) this.onDigests(serverId, digests);
-    else peers.sendDigests(leaderId, ballot, digests);
+    else peers().sendDigests(leaderId, ballot, digests);
   }
 
   private judge(): void {
@@ -143,7 +143,7 @@ export class DigestCheck {
     this.mismatchCount += mismatches.length;
     for (const { id, digest } of mismatches) {
       if (id === serverId) this.onDigestMismatch(digest);
-      else peers.sendDigestMismatch(id, ballot, digest);
+      else peers().sendDigestMismatch(id, ballot, digest);
     }
     this.setDisputed(disputedSlot);
   }

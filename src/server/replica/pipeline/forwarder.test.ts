@@ -41,11 +41,11 @@ function voter() {
     outbox: new Outbox(0),
     readIndexes: new ReadIndexQueue(),
     clock: new SimClock(),
-    peers: {
+    peers: () => ({
       ...NO_PEERS,
       takesCommands: () => sent.length < link.room,
       relay: (_to, _ballot, origin, n) => void sent.push(`${origin}: ${n}`),
-    },
+    }),
   } as Partial<ForwarderOptions> as ForwarderOptions);
   let relayEpoch = 0;
   const follow = (): void => {

@@ -14,7 +14,7 @@ import type { ObserverRelay } from './relay.ts';
 export interface ForwarderOptions {
   readonly serverId: number;
   readonly paxos: Paxos;
-  readonly peers: PeerPort;
+  readonly peers: () => PeerPort;
   readonly clock: Clock;
   readonly outbox: Outbox;
   readonly proposals: ProposalQueue;
@@ -42,14 +42,14 @@ export class Forwarder {
     const { leaderId, leaderBallot } = this;
     const { outbox, relay, peers } = this.options;
     if (leaderId === null) return;
-    while (peers.takesCommands?.(leaderId) ?? true) {
+    while (peers().takesCommands?.(leaderId) ?? true) {
       const own = outbox.next();
       const relayed = relay.chunks.next();
       if (own === null && relayed === null) break;
       if (own !== null) this.forward(leaderId, own);
       if (relayed === null) continue;
       const { origin, number, bytes } = relayed;
-      peers.relay(leaderId, leaderBallot, origin, number, bytes);
+      peers().relay(leaderId, leaderBallot, origin, number, bytes);
     }
     this.requestReadIndex();
   }
@@ -92,7 +92,7 @@ export class Forwarder {
     const { acceptsWithheld } = relay;
     const report = { number, touches: [...own, ...relay.takeReport(number)], acceptsWithheld };
     if (this.isRemote)
-      peers.report(leaderId, leaderBallot, report, paxos.status.endorses(leaderBallot));
+      peers().report(leaderId, leaderBallot, report, paxos.status.endorses(leaderBallot));
     else {
       leadership.onReport(leaderId, report);
       turn.wake();
@@ -102,7 +102,7 @@ export class Forwarder {
   private forward(leaderId: number, chunk: Chunk): void {
     const { proposals, serverId, peers } = this.options;
     const { number, commands } = chunk;
-    if (leaderId !== serverId) peers.forward(leaderId, this.leaderBallot, chunk);
+    if (leaderId !== serverId) peers().forward(leaderId, this.leaderBallot, chunk);
     else proposals.arrive(leaderId, number, commands.bytes, commands.view, 0, commands.at);
   }
 
@@ -125,6 +125,6 @@ export class Forwarder {
     if (leaderId === null || number === null) return;
     if (leaderId === serverId) leadership.onReadIndexRequest(leaderId, number);
     else
-      peers.requestReadIndex(leaderId, leaderBallot, number, paxos.status.endorses(leaderBallot));
+      peers().requestReadIndex(leaderId, leaderBallot, number, paxos.status.endorses(leaderBallot));
   }
 }

@@ -22,11 +22,11 @@ function setUp() {
   };
   const confirmations = new LeaseConfirmationQueue(
     paxos as unknown as Confirming,
-    {
+    () => ({
       ...NO_PEERS,
       confirmReport: (_to, { number }) => sent.push(`report ${number}`),
       requestEndorsement: (to, _ballot, request) => sent.push(`request ${request} to ${to}`),
-    },
+    }),
     SELF,
   );
   const add = (peer: number, number: number, isEndorsed = false, mark = 0): void =>

@@ -39,7 +39,7 @@ interface Waiting extends ReceivedReport {
  */
 export class LeaseConfirmationQueue {
   private readonly paxos: Confirming;
-  private readonly peers: PeerPort;
+  private readonly peers: () => PeerPort;
   private readonly serverId: number;
   /**
    * The waiting reports, by sender, because confirming a report makes its sender discard the
@@ -53,7 +53,7 @@ export class LeaseConfirmationQueue {
   private lastProbe = 0;
   private probeAtTick = 0;
 
-  constructor(paxos: Confirming, peers: PeerPort, serverId: number) {
+  constructor(paxos: Confirming, peers: () => PeerPort, serverId: number) {
     this.paxos = paxos;
     this.peers = peers;
     this.serverId = serverId;
@@ -79,7 +79,7 @@ export class LeaseConfirmationQueue {
     this.lastProbe = this.probeAtTick = 0;
     this.lastRequest++;
     for (const { id } of paxos.status.configuration.quorums.voters)
-      if (id !== serverId) peers.requestEndorsement?.(id, paxos.status.ballot, this.lastRequest);
+      if (id !== serverId) peers().requestEndorsement?.(id, paxos.status.ballot, this.lastRequest);
   }
 
   /** Removes and answers the reports that are confirmed. */
@@ -130,6 +130,6 @@ export class LeaseConfirmationQueue {
   ): void {
     const { decidedSlot } = this.paxos.status;
     if (peer === this.serverId) own.onReportConfirmed(number, withheld);
-    else this.peers.confirmReport(peer, { number, decidedSlot, endedSlot, withheld });
+    else this.peers().confirmReport(peer, { number, decidedSlot, endedSlot, withheld });
   }
 }

@@ -13,7 +13,7 @@ import type { Platform } from '../io.ts';
  */
 export class LoopbackBindDetector {
   private readonly listener: Pick<PeerListener, 'address' | 'hasBeenCalled'>;
-  private readonly stopChecking: () => void;
+  readonly stop: () => void;
   private hasRemotePeer = false;
 
   constructor(
@@ -39,16 +39,12 @@ export class LoopbackBindDetector {
         () => {},
       );
     };
-    this.stopChecking = startTask(clock, 'loopbackCheck', check, timeouts.contactMs);
+    this.stop = startTask(clock, 'loopbackCheck', check, timeouts.contactMs);
   }
 
   get conditions(): Condition[] {
     if (!this.hasRemotePeer || !this.isUnreached) return [];
     return [{ code: 'loopback-address', detail: this.listener.address }];
-  }
-
-  stop(): void {
-    this.stopChecking();
   }
 
   private get isUnreached(): boolean {

@@ -1,13 +1,16 @@
 import type { Network } from '../../../common/io/network.ts';
+import type { Scope } from '../../../common/io/scope.ts';
+import { PeerSecurity } from '../../cluster/security/peer-security.ts';
 import { AuthFailureTracker } from '../../cluster/transport/auth-failure-tracker.ts';
 import { EncryptedNetwork } from '../../cluster/transport/encrypted-network.ts';
 import type { PeerIo } from '../../cluster/transport/listener.ts';
 import { PeerTimeouts } from '../../cluster/transport/peer-timeouts.ts';
 import { RecentRefusals } from '../../cluster/transport/refusals.ts';
+import type { ServerConfig } from '../../config/server-config.ts';
 import type { Timeouts } from '../../config/timeouts.ts';
 import { RefusalLog } from '../../refusals/log.ts';
 import { EventLoopTurn } from '../../replica/turn.ts';
-import type { Platform, StartupResults } from '../io.ts';
+import type { Io, Platform, StartupResults } from '../io.ts';
 
 type PeerNetworkIo = Pick<
   Platform,
@@ -15,9 +18,20 @@ type PeerNetworkIo = Pick<
 > &
   Pick<StartupResults, 'keyFile' | 'peerSecurity' | 'guardListeners'>;
 
+/** Adds TLS and SASL between servers, if they are configured. */
+export function withPeerSecurity(config: ServerConfig, io: Io, scope: Scope): Io {
+  if (config.quorumTls === null && config.quorumAuth === null) return io;
+  const { security, ciphers } = io;
+  if (security === undefined || ciphers === undefined) {
+    throw new Error('quorum TLS and SASL are not available in this process');
+  }
+  return { ...io, peerSecurity: new PeerSecurity(config, { ...io, security, ciphers }, scope) };
+}
+
 /** The I/O for peer connections, which are encrypted if the servers share a key. */
 export function createPeerIo(
   io: PeerNetworkIo,
+  scope: Scope,
   configured: Timeouts,
   alwaysSecure = false,
 ): PeerIo {
@@ -27,6 +41,7 @@ export function createPeerIo(
   const secured = io.peerSecurity?.network(io.network, alwaysSecure) ?? io.network;
   const network = peerNetwork(
     { ...io, network: io.guardListeners?.(secured) ?? secured },
+    scope,
     refusalLog,
   );
   const timeouts = new PeerTimeouts(configured, nowMs);
@@ -45,7 +60,7 @@ export function createPeerIo(
   };
 }
 
-function peerNetwork(io: PeerNetworkIo, refusalLog: RefusalLog): Network {
+function peerNetwork(io: PeerNetworkIo, scope: Scope, refusalLog: RefusalLog): Network {
   const { keyFile, ciphers, network, checksums, secrets } = io;
   if (keyFile === undefined) return network;
   if (ciphers === undefined)
@@ -53,6 +68,6 @@ function peerNetwork(io: PeerNetworkIo, refusalLog: RefusalLog): Network {
   const { keys } = keyFile;
   const options = { network, ciphers, checksums, secrets, refusalLog, keys };
   const wrapped = new EncryptedNetwork(options);
-  keyFile.onKeys((changed) => wrapped.setKeys(changed));
+  scope.add(keyFile.onKeys((changed) => wrapped.setKeys(changed)));
   return wrapped;
 }

@@ -19,12 +19,17 @@ import { isVoterIn } from '../../../core/paxos/configuration.ts';
 import type { StartWaitState } from '../../cluster/start-wait.ts';
 import type { EnsembleConfig } from '../../config/server-config.ts';
 import type { ServerMode } from '../../health/report.ts';
-import { clientsOf, type ReplicationFacts, type ServiceState } from '../../health/service-state.ts';
+import {
+  clientsOf,
+  HEALTHY,
+  type ReplicationFacts,
+  type ServiceState,
+} from '../../health/service-state.ts';
 import type { DroppedClients } from '../../port/client-port.ts';
 import type { Replica } from '../../replica/replica.ts';
 import type { DiskFaultPolicy } from '../disk/policy.ts';
 import { LagMonitor } from './lag-monitor.ts';
-import type { Peering } from './peering.ts';
+import type { Connected, Peering } from './peering.ts';
 
 /** As in ZooKeeper, a server looks for a leader for this long before it turns read-only. */
 const READ_ONLY_AFTER_MS = 2_000;
@@ -51,15 +56,37 @@ export interface AvailabilityOptions {
   readonly isContested: () => boolean;
 }
 
-/** What the role contributes to the service state. */
+/** What the kind of server contributes to the service state. */
 export interface Availability {
   readonly mode: ServerMode;
   readonly facts: ReplicationFacts;
   /** Null while the server hears a leader and can send to it. */
   readonly isolation: Isolation | null;
-  /** Starts the health checks; `drop` disconnects clients that should fail over. */
-  start(drop: Drop, service: () => ServiceState): void;
-  stop(): void;
+  /** Runs the health checks until the result is called. `drop` makes clients fail over. */
+  start(drop: Drop, service: () => ServiceState): () => void;
+}
+
+/** Clients have no other server to fail over to, so only a rival ensemble disconnects them. */
+export function standaloneAvailability(
+  replica: Replica,
+  lineage: Connected['lineage'],
+): Availability {
+  return {
+    mode: 'standalone',
+    isolation: null,
+    get facts() {
+      return { ...HEALTHY, hasLeader: replica.hasLeader };
+    },
+    start: (drop) => {
+      if (lineage === null) return () => {};
+      let wasRefusing = false;
+      return startTask(replica.clock, 'rivalCheck', () => {
+        // Only once, or the connection of `quoll resolve` would be closed too.
+        if (lineage.refusesClients && !wasRefusing) drop('all');
+        wasRefusing = lineage.refusesClients;
+      });
+    },
+  };
 }
 
 /** Derives availability from the leader, the connection to it, and the disk policy. */
@@ -79,7 +106,6 @@ export class EnsembleAvailability implements Availability {
   private isolatedMs = 0;
   private lastContactAtMs = 0;
   private hasLoggedDrop = false;
-  private stopChecking: (() => void) | null = null;
 
   constructor(options: AvailabilityOptions) {
     this.options = options;
@@ -175,9 +201,8 @@ export class EnsembleAvailability implements Availability {
     return this.options.isDynamic || sameBallot(paxos.status.accepted, paxos.status.ballot);
   }
 
-  start(drop: Drop, service: () => ServiceState): void {
-    const { clock } = this.options;
-    this.stopChecking = startTask(clock, 'availability', () => {
+  start(drop: Drop, service: () => ServiceState): () => void {
+    return startTask(this.options.clock, 'availability', () => {
       this.checkLeader(drop);
       this.options.disk.check();
       this.checkLeaderReachable();
@@ -189,10 +214,6 @@ export class EnsembleAvailability implements Availability {
       if (refusesClients && !this.refusing) drop('all');
       this.refusing = refusesClients;
     });
-  }
-
-  stop(): void {
-    this.stopChecking?.();
   }
 
   /** The inputs by which the service state disconnects clients, which are much cheaper than it. */

@@ -1,33 +1,33 @@
-import { AheadClients } from '../../port/accept/ahead-clients.ts';
-import { AuditLog } from '../../port/audit/audit-log.ts';
-import { type AuthOptions, Authenticator } from '../../port/auth/auth.ts';
-import type { Availability } from './availability.ts';
-import { ChangeBuffer } from '../../changes/change-buffer.ts';
-import { ChildListCache } from '../../port/output/child-lists.ts';
-import { ConnectionThrottle } from '../../port/accept/connection-throttle.ts';
 import { DESCRIPTORS_RESERVED } from '../../../common/base/limits.ts';
-import { DisconnectedReaders } from '../../port/output/disconnected-readers.ts';
-import { ExpiryLog } from '../../port/expiry/expiry-log.ts';
-import { InFlightRequests } from '../../port/dispatch/pending.ts';
-import { LargeMessageMonitor } from '../../port/monitoring/large-messages.ts';
-import { LargeReadScheduler } from '../../port/keeper/large-reads.ts';
+import { memoryBudget, type ProcessMemory } from '../../../common/base/memory-budget.ts';
 import type { Logger } from '../../../common/io/logger.ts';
-import { OutputPool } from '../../port/output/output-pool.ts';
-import { PolicyMonitor } from '../../port/policy/monitor.ts';
-import { type ProcessMemory, memoryBudget } from '../../../common/base/memory-budget.ts';
-import { RefusalLog } from '../../refusals/log.ts';
-import { Replica } from '../../replica/replica.ts';
-import { ReplyMemory } from '../../port/output/reply-memory.ts';
-import { SaslService } from '../../security/sasl/service.ts';
-import type { Secrets } from '../../../common/io/secrets.ts';
-import { SendQueue } from '../../port/output/send-queue.ts';
-import type { ServerConfig } from '../../config/server-config.ts';
-import type { ServerContext } from '../../port/context.ts';
-import { ServerCounters, TrafficStats } from '../../port/monitoring/stats.ts';
+import { randomFraction, type Secrets } from '../../../common/io/secrets.ts';
 import { SlicedWorkQueue } from '../../../common/io/slices.ts';
+import type { ChangeBuffer } from '../../changes/change-buffer.ts';
 import { Subscriptions } from '../../changes/subscriptions.ts';
-import { TenantAccounts } from '../../port/policy/accounts.ts';
+import type { ServerConfig } from '../../config/server-config.ts';
+import { AheadClients } from '../../port/accept/ahead-clients.ts';
+import { ConnectionThrottle } from '../../port/accept/connection-throttle.ts';
+import type { AuditLog } from '../../port/audit/audit-log.ts';
+import { Authenticator, authOptionsOf } from '../../port/auth/auth.ts';
+import type { ServerContext } from '../../port/context.ts';
+import { InFlightRequests } from '../../port/dispatch/pending.ts';
+import { ExpiryLog } from '../../port/expiry/expiry-log.ts';
+import { LargeReadScheduler } from '../../port/keeper/large-reads.ts';
+import { LargeMessageMonitor } from '../../port/monitoring/large-messages.ts';
+import { ServerCounters, TrafficStats } from '../../port/monitoring/stats.ts';
 import { oncePerTurn } from '../../port/once-per-turn.ts';
+import { ChildListCache } from '../../port/output/child-lists.ts';
+import { DisconnectedReaders } from '../../port/output/disconnected-readers.ts';
+import { OutputPool } from '../../port/output/output-pool.ts';
+import { ReplyMemory } from '../../port/output/reply-memory.ts';
+import { SendQueue } from '../../port/output/send-queue.ts';
+import { TenantAccounts } from '../../port/policy/accounts.ts';
+import { PolicyMonitor } from '../../port/policy/monitor.ts';
+import { RefusalLog } from '../../refusals/log.ts';
+import type { Replica } from '../../replica/replica.ts';
+import type { SaslService } from '../../security/sasl/service.ts';
+import type { Availability } from './availability.ts';
 
 interface ContextOptions {
   config: ServerConfig;
@@ -135,16 +135,6 @@ function disconnectedReadersOf({ config, replica }: ContextOptions): Disconnecte
   return isEnabled ? new DisconnectedReaders(replica.state) : null;
 }
 
-export function authOptionsOf(config: ServerConfig, localToken: string | null): AuthOptions {
-  return {
-    digestEnabled: config.digestEnabled,
-    digestAlgorithm: config.digestAlg,
-    x509SuperUser: config.clientTls?.superUser ?? null,
-    superDigest: config.superDigest ?? null,
-    localToken,
-  };
-}
-
 /** 0: no limit. */
 function connectionsMaxOf(configured: number, descriptorsMax: number): number {
   if (descriptorsMax < 0) return configured;
@@ -158,23 +148,4 @@ function refuseMissingHash(algorithm: string, secrets: Secrets): void {
   throw new Error(
     `DigestAuthenticationProvider.digestAlg: this Node.js build does not support ${algorithm}`,
   );
-}
-
-/** From 0 up to, but not including, 1. */
-export function randomFraction(secrets: Secrets): number {
-  const bytes = secrets.randomBytes(4);
-  return new DataView(bytes.buffer, bytes.byteOffset, 4).getUint32(0) / 2 ** 32;
-}
-
-/** The use of the limits on requests in flight and on connections, in thousandths. */
-export function loadOf({ inFlight, connections, limits }: ServerContext): number {
-  const { outstandingMax, connectionsMax } = limits;
-  const requests = inFlight.requests / Math.max(1, outstandingMax);
-  const share = connectionsMax > 0 ? connections.size / connectionsMax : 0;
-  return Math.min(1_000, Math.round(1_000 * Math.max(requests, share)));
-}
-
-/** Random, so that commands of an earlier instance are not mistaken for those of this one. */
-export function firstNumberOf(secrets: Secrets): number {
-  return Math.floor(randomFraction(secrets) * 2 ** 32) * 2 ** 20;
 }

@@ -3,12 +3,12 @@ import type { Controls } from '../../admin/status.ts';
 import type { Replica } from '../../replica/replica.ts';
 import type { Snapshotter } from '../../replica/snapshotter.ts';
 import type { Platform } from '../io.ts';
-import type { MemberPeering } from '../roles/member-peering.ts';
+import type { MemberPeers } from './peering.ts';
 
 interface ControlsOptions {
   readonly io: Pick<Platform, 'logger'>;
   readonly replica: Replica;
-  readonly member: MemberPeering | null;
+  readonly member: MemberPeers | null;
   readonly snapshotter: Snapshotter;
 }
 

@@ -1,23 +1,19 @@
 import { LogRateLimiter } from '../../../common/io/log-rate-limiter.ts';
 import type { Logger } from '../../../common/io/logger.ts';
+import { randomFraction } from '../../../common/io/secrets.ts';
 import { type Entry, EntryKind } from '../../../core/paxos/entry.ts';
 import { Paxos } from '../../../core/paxos/paxos.ts';
 import { LEVEL_WRITTEN_MIN } from '../../../core/state/ensemble.ts';
 import type { ServerConfig } from '../../config/server-config.ts';
 import { RESET_INTERVAL_MS } from '../../config/timeouts.ts';
-import type { Recovered } from '../../datadir/recover.ts';
 import { TICK_MS } from '../../replica/consensus-timer.ts';
-import { NO_PEERS } from '../../replica/peer-port.ts';
 import { Replica } from '../../replica/replica.ts';
 import { SessionIdGenerator } from '../../replica/sessions/session-ids.ts';
+import type { EventLoopTurn } from '../../replica/turn.ts';
 import { entryChecksums } from '../../storage/log/record.ts';
-import type { Storage } from '../../storage/storage.ts';
-import { firstNumberOf, randomFraction } from './context.ts';
+import type { RecoveredData, ServerIdentity } from '../disk/data-directory.ts';
 import type { ReplicaStore } from '../disk/store.ts';
 import type { Io, MessageSizes } from '../io.ts';
-import type { MemberPeering } from '../roles/member-peering.ts';
-import type { Peering } from './peering.ts';
-import type { ServerRole } from '../roles/role.ts';
 import { flagsOf } from './command-flags.ts';
 import { QuotaWarnings } from './quota-warnings.ts';
 
@@ -28,12 +24,16 @@ const CORRUPTION_LOG_INTERVAL_MS = 10_000;
 
 const MESSAGE_SIZES: MessageSizes = { retainBytes: 16_777_216, chunkBytes: 1_048_576 };
 
-export interface ReplicaInputs {
+export interface ReplicaInputs extends RecoveredData {
   readonly config: ServerConfig;
   readonly io: Io;
-  readonly role: ServerRole;
-  readonly storage: Storage;
-  readonly recovered: Recovered;
+  readonly self: ServerIdentity;
+  /** Shared with the peer connections, if there are any. */
+  readonly turn: EventLoopTurn;
+  /** True if the replica must receive the log from a leader before it may vote. */
+  readonly isIncomplete: boolean;
+  /** The command that turns a standalone log into an ensemble of one. Only a member has it. */
+  readonly conversionCommand?: Uint8Array | null;
 }
 
 export interface ReplicaEvents {
@@ -45,17 +45,16 @@ export interface ReplicaEvents {
 export function createReplica(
   inputs: ReplicaInputs,
   store: ReplicaStore,
-  peering: Peering | null,
-  member: MemberPeering | null,
   events: ReplicaEvents,
 ): Replica {
-  const { config, io, storage, recovered, role } = inputs;
+  const { config, io, storage, recovered, self } = inputs;
   const { clock, logger, hooks } = io;
   const { state } = recovered;
   const sizes = io.messageSizes ?? MESSAGE_SIZES;
   const quotaWarnings = new QuotaWarnings(clock, logger);
   const corruptionWarnings = new LogRateLimiter(clock, CORRUPTION_LOG_INTERVAL_MS);
-  const { serverId } = role;
+  const { serverId } = self;
+  const isDynamic = self.kind === 'observer';
   const { timeouts } = config;
   if (config.featureLevelMax !== null && config.featureLevelMax < LEVEL_WRITTEN_MIN) {
     logger.warn(
@@ -65,21 +64,20 @@ export function createReplica(
   }
   const replica: Replica = new Replica({
     serverId,
-    isDynamic: role.isDynamic,
+    isDynamic,
     state,
-    paxos: createPaxos(inputs, sizes, member),
+    paxos: createPaxos(inputs, sizes, () => replica.peers.onStuck?.()),
     taggedBytesMin: sizes.taggedBytesMin,
     watchTuning: io.watchTuning,
     store,
     hasDiskSpace: () => storage.log.hasDiskSpace,
-    peers: peering?.peers ?? NO_PEERS,
-    identityOf: (id) => member?.identityOf(id),
-    conversionCommand: role.conversionCommand(storage.identity.clusterId),
+    hasPeers: self.kind !== 'standalone',
+    conversionCommand: inputs.conversionCommand ?? null,
     ...firstNumbers(io),
     clock,
-    turn: role.turn(),
+    turn: inputs.turn,
     // A dynamic observer's id does not fit in the top byte.
-    sessionIds: new SessionIdGenerator(role.isDynamic ? 0 : serverId, clock.wallMs()),
+    sessionIds: new SessionIdGenerator(isDynamic ? 0 : serverId, clock.wallMs()),
     tickTimeMs: config.tickTimeMs,
     heartbeatMs: timeouts.heartbeatMs,
     reconfigSyncMs: timeouts.reconfigSyncMs,
@@ -103,7 +101,6 @@ export function createReplica(
     onSoftQuota: (quota) => {
       if (replica.isLeading) quotaWarnings.exceeded(quota);
     },
-    onDecided: (entries) => member?.decided(entries),
     onApplied: (entry) => {
       if (entry.kind === EntryKind.opening) hooks?.onServing?.(storage.identity.clusterId);
       hooks?.onDecided(entry);
@@ -115,17 +112,12 @@ export function createReplica(
   return replica;
 }
 
-function createPaxos(
-  inputs: ReplicaInputs,
-  sizes: MessageSizes,
-  member: MemberPeering | null,
-): Paxos {
-  const { config, io, storage, recovered, role } = inputs;
+function createPaxos(inputs: ReplicaInputs, sizes: MessageSizes, onStuck: () => void): Paxos {
+  const { config, io, storage, recovered, self, isIncomplete } = inputs;
   const { checksums, secrets } = io;
   const { timeouts } = config;
-  const isIncomplete = role.needsCatchUp(recovered);
   return new Paxos({
-    id: role.serverId,
+    id: self.serverId,
     ...entryChecksums(checksums),
     random: (below) => Math.floor(randomFraction(secrets) * below),
     heartbeatTicks: Math.ceil(timeouts.heartbeatMs / TICK_MS),
@@ -135,15 +127,15 @@ function createPaxos(
       resetTicks: RESET_INTERVAL_MS / TICK_MS,
     },
     chunkBytes: sizes.chunkBytes,
-    retainBytes: role.isReplicated ? sizes.retainBytes : 0,
+    retainBytes: self.kind === 'standalone' ? 0 : sizes.retainBytes,
     state: recovered.hardState,
     applied: recovered.applied,
     entries: recovered.undecided,
     isCorrupt: storage.isCorrupt || isIncomplete,
     lacksStopSign: isIncomplete,
-    isOutside: role.isDynamic,
-    isBarred: member !== null,
-    onStuck: () => member?.leaveSlowLinks(timeouts),
+    isOutside: self.kind === 'observer',
+    isBarred: self.kind === 'member',
+    onStuck,
     probeBase: io.messageNumberBase,
   });
 }
@@ -168,7 +160,8 @@ function firstNumbers(io: Pick<Io, 'secrets' | 'messageNumberBase'>): {
   firstNumber: number;
   messageNumberBase: number;
 } {
-  const firstNumber = firstNumberOf(io.secrets);
+  // Random, so that commands of an earlier instance are not mistaken for those of this one.
+  const firstNumber = Math.floor(randomFraction(io.secrets) * 2 ** 32) * 2 ** 20;
   const messageNumberBase = io.messageNumberBase ?? Math.floor(firstNumber / 2 ** 23);
   return { firstNumber, messageNumberBase };
 }

@@ -1,5 +1,7 @@
-import { type Clock, inTime } from '../../../common/io/clock.ts';
+import { type Clock, inTime, sleep } from '../../../common/io/clock.ts';
+import { checksIn } from '../../../common/io/schedule.ts';
 import { startTask } from '../../../common/io/scheduler.ts';
+import { TICK_MS } from '../../replica/consensus-timer.ts';
 import type { Replica } from '../../replica/replica.ts';
 import type { Platform } from '../io.ts';
 
@@ -10,6 +12,9 @@ const DRAIN_MS_MAX = 10_000;
 const DRAIN_MS_MAX_WITHOUT_LEADER = 500;
 /** Long enough for an election. A quorum that shuts down at the same time never holds one. */
 const LEADER_LOST_MS_MAX = 2000;
+/** How long a leader that shuts down waits for a successor. */
+const TRANSFER_MS_MAX = 1_000;
+const TRANSFER_EVERY_TICKS = checksIn('consensus', 100);
 
 /** The waits of a graceful shutdown. Each has a timeout, because the disk may hang. */
 export class ShutdownDrain {
@@ -58,6 +63,20 @@ export class ShutdownDrain {
   /** Ends the wait for writes in flight, when they can no longer complete. */
   cancel(): void {
     this.endWait?.();
+  }
+
+  /**
+   * Resolves when the replica no longer leads, or after a timeout. Retries, so that a lost message
+   * or a lagging successor does not cost an election timeout.
+   */
+  async leadership(): Promise<void> {
+    const { replica } = this;
+    const { clock } = this.io;
+    const giveUpMs = clock.monotonicMs() + TRANSFER_MS_MAX;
+    for (let ticks = 0; replica.isLeading && clock.monotonicMs() < giveUpMs; ticks++) {
+      if (ticks % TRANSFER_EVERY_TICKS === 0) replica.handOver();
+      await sleep(clock, TICK_MS);
+    }
   }
 
   /** False if the disk does not answer. */

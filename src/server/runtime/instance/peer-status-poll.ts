@@ -15,7 +15,6 @@ import {
 } from '../../health/ensemble/safe-to-stop.ts';
 import type { HealthReport } from '../../health/report.ts';
 import { answersCommands } from '../../health/service-state.ts';
-import type { ReplicatedRole } from '../roles/replicated.ts';
 
 /**
  * A hung voter raises the limit for questions up to `initLimit`, but the preStop hook waits only
@@ -24,7 +23,7 @@ import type { ReplicatedRole } from '../roles/replicated.ts';
 const ANSWER_MS_MAX = 4_000;
 
 interface PeerStatusPollOptions {
-  readonly role: Pick<ReplicatedRole, 'serverId' | 'isDynamic'>;
+  readonly role: { readonly serverId: number; readonly isDynamic: boolean };
   readonly clock: Clock;
   readonly questions: PeerQuestions;
   readonly status: ProcessStatus;

@@ -1,47 +1,18 @@
-import type { Anchor } from '../../../common/base/anchor.ts';
-import type { Membership } from '../../../core/state/membership.ts';
-import type { GossipAgent, GossipReader } from '../../cluster/gossip/agent.ts';
+import type { EnsembleSource } from '../../admin/ensemble-status.ts';
 import type { VoterDisks } from '../../cluster/leadership/candidacy.ts';
-import type { DataGuard } from '../../cluster/security/data-guard.ts';
+import type { LeaderTransfer } from '../../cluster/leadership/transfer.ts';
+import type { LineageDriver } from '../../cluster/lineage/driver.ts';
+import type { ObserverMaster } from '../../cluster/observers/observers.ts';
 import type { StartOver } from '../../cluster/start-over.ts';
 import type { StartWaitState } from '../../cluster/start-wait.ts';
-import type { PeerAddress } from '../../cluster/transport/peers.ts';
-import type { ServerConfig } from '../../config/server-config.ts';
+import type { PeerEndpoint } from '../../cluster/transport/listener.ts';
+import type { PeerAddress, PeerConnections } from '../../cluster/transport/peers.ts';
 import type { Condition } from '../../health/service-state.ts';
-import type { PeerPort } from '../../replica/peer-port.ts';
-import type { Replica } from '../../replica/replica.ts';
-import type { Snapshotter } from '../../replica/snapshotter.ts';
-import type { Storage } from '../../storage/storage.ts';
-import type { Io } from '../io.ts';
+import type { LogSharing } from './log-sharing.ts';
 
-export interface PeeringOptions {
-  readonly io: Io;
-  readonly storage: Storage;
-  readonly membership: () => Membership | null;
-  readonly guard: DataGuard;
-  /** What has been applied at the start. */
-  readonly applied: Anchor;
-  readonly startOver: StartOver;
-  /** A peer has added this object to its archive. */
-  readonly onArchived: (name: string) => void;
-  /** False if the instance is already shutting down or restarting. */
-  readonly mayRestart: () => boolean;
-  /** Whether a peer's snapshot may replace a longer log. */
-  readonly prefersSnapshot: () => boolean;
-  readonly historyBytes: number;
-  readonly snapshotter: Pick<Snapshotter, 'ensure' | 'precedence'>;
-}
-
-/**
- * The connections of one replica instance to its peers: what members and dynamic observers have in
- * common. `MemberPeering` adds what only a member does. A standalone server has no peering.
- */
+/** What the client service reads of a member's or a dynamic observer's connections. */
 export interface Peering {
-  readonly peers: PeerPort;
-  /** Null while the peering is not running. */
-  readonly replica: Replica | null;
-  /** Null on a member, which gets the log from the leader. */
-  readonly gossipReader: GossipReader | null;
+  readonly endpoint: PeerEndpoint;
   isConnected(serverId: number): boolean;
   /** The configured servers, at the addresses that this server may dial. */
   others(): readonly PeerAddress[];
@@ -61,13 +32,35 @@ export interface Peering {
   readonly slowConditions: readonly Condition[];
   /** Why this server has no leader, if that is because its peers give it no data. */
   readonly refusalConditions: readonly Condition[];
-  /** Null while the peering is not running. */
-  readonly voterDisks: VoterDisks | null;
-  /** `gossip` carries the log to dynamic observers. It is null if this server does not gossip. */
-  start(replica: Replica, config: ServerConfig, gossip: GossipAgent | null): void;
-  /** Closes the connections of callers that would now be refused. */
-  reauthorize(): void;
-  stop(): void;
-  /** Call when the log changes the membership, or when that is first read. */
-  membersChanged(): void;
+  readonly voterDisks: VoterDisks;
+}
+
+/** What only a member has. */
+export interface MemberPeers extends NonNullable<EnsembleSource['member']> {
+  readonly peers: PeerConnections;
+  readonly observers: ObserverMaster;
+  readonly leaderTransfer: LeaderTransfer;
+  /** True if another server leads and has disk space. */
+  readonly leaderHasDiskSpace: boolean;
+  configuredOthers(): PeerAddress[];
+  isConnected(serverId: number): boolean;
+}
+
+/** What a server's procedure has connected to its replica. */
+export interface Connected extends LogSharing {
+  /** Null on a standalone server. */
+  readonly peering: Peering | null;
+  /** Null on a dynamic observer too. */
+  readonly member: MemberPeers | null;
+  /** Null unless the server has a server line. */
+  readonly lineage: Pick<LineageDriver, 'refusesClients'> | null;
+}
+
+/** What the catch-up and the admission ask of the instance. */
+export interface Restarts {
+  readonly startOver: StartOver;
+  /** False if the instance is already shutting down or restarting. */
+  readonly mayRestart: () => boolean;
+  /** Whether a peer's snapshot may replace a longer log. */
+  readonly prefersSnapshot: () => boolean;
 }

@@ -1,15 +1,12 @@
 import type { EnsembleActivity } from '../../admin/activity/activity.ts';
 import type { ClientActivityRpc } from '../../admin/activity/poll.ts';
 import { findConnected } from '../../admin/connected-sessions.ts';
-import type { ProcessStatus } from '../../admin/process-status.ts';
 import { answerLookups, SessionLookup } from '../../cluster/session-lookup.ts';
 import { asJson, PeerQuestions, takeJson } from '../../cluster/transport/questions.ts';
 import type { ServerContext } from '../../port/context.ts';
-import { MemberPeering } from '../roles/member-peering.ts';
-import type { Peering } from './peering.ts';
-import { ReplicatedRole } from '../roles/replicated.ts';
-import type { ReplicaInputs } from './create-replica.ts';
 import { PeerStatusPoll } from './peer-status-poll.ts';
+import type { MemberPeers, Peering } from './peering.ts';
+import type { ReplicaCoreOptions } from './replica-core.ts';
 
 /** What an instance asks its peers for the console and the commands, and answers in turn. */
 export interface InstanceQuestions {
@@ -20,18 +17,17 @@ export interface InstanceQuestions {
   start(activity: EnsembleActivity): () => void;
 }
 
-/** Null for a standalone server. */
 export function createQuestions(
-  { role, io: { clock }, storage, status }: ReplicaInputs & { readonly status: ProcessStatus },
+  { self, io: { clock }, storage, status }: ReplicaCoreOptions,
   { replica, connections }: ServerContext,
-  peering: Peering | null,
-): InstanceQuestions | null {
-  if (peering === null || !(role instanceof ReplicatedRole)) return null;
-  const questions = new PeerQuestions(role, clock, storage.identity.clusterId);
+  peering: Peering,
+  member: MemberPeers | null,
+): InstanceQuestions {
+  const role = { serverId: self.serverId, isDynamic: member === null };
+  const questions = new PeerQuestions(peering.endpoint, clock, storage.identity.clusterId);
   const others = () => peering.others();
   const quorum = () => replica.paxos.status.configuration.quorums;
   const peerStatusPoll = new PeerStatusPoll({ role, clock, questions, status, quorum, others });
-  const member = peering instanceof MemberPeering ? peering : null;
   return {
     lookup: new SessionLookup(questions, others),
     rpc: {

@@ -1,17 +1,21 @@
-import { Authenticator } from '../../port/auth/auth.ts';
-import { Identities } from '../../../core/state/identities.ts';
-import type { Obstacle, Obstacles, Operator, OperatorActions, OperatorFields, OperatorOutcome } from '../../admin/operator-actions.ts';
-import type { OperatorCaller } from '../../port/accept/operator-request.ts';
-import type { OperatorCredential, OperatorReply, OperatorResults } from './messages.ts';
-import type { Platform, StartupResults } from '../io.ts';
-import { RefusalLog } from '../../refusals/log.ts';
-import type { ServerConfig } from '../../config/server-config.ts';
-import { authOptionsOf } from '../instance/context.ts';
-import { authenticate } from '../../port/auth/auth-requests.ts';
-import { authorize } from '../../port/auth/authorize.ts';
-import { describesServer, parseFileQuestion } from '../file-identity.ts';
 import { errorOf } from '../../../common/base/error-of.ts';
 import { utf8Encode } from '../../../common/base/utf8.ts';
+import { Identities } from '../../../core/state/identities.ts';
+import type {
+  Obstacle,
+  Obstacles,
+  Operator,
+  OperatorActions,
+  OperatorFields,
+  OperatorOutcome,
+} from '../../admin/operator-actions.ts';
+import type { ServerConfig } from '../../config/server-config.ts';
+import type { OperatorCaller } from '../../port/accept/operator-request.ts';
+import { Authenticator, authOptionsOf } from '../../port/auth/auth.ts';
+import { RefusalLog } from '../../refusals/log.ts';
+import { describesServer, parseFileQuestion } from '../file-identity.ts';
+import type { Platform, StartupResults } from '../io.ts';
+import type { OperatorCredential, OperatorReply, OperatorResults } from './messages.ts';
 
 type DispatcherIo = Pick<Platform, 'clock' | 'secrets' | 'logger'> &
   Pick<StartupResults, 'audit' | 'localToken'>;

@@ -4,7 +4,6 @@ import { encodeHardState } from '../../../core/paxos/hard-state.ts';
 import { PROBE } from '../../cluster/admission/probe.ts';
 import { type ConversionNeeds, planConversion } from '../../cluster/bootstrap/plan-conversion.ts';
 import { BOOTSTRAP } from '../../cluster/bootstrap/summary.ts';
-import type { LineageDriver } from '../../cluster/lineage/driver.ts';
 import { answering, awaitedIn, serverIdsOf } from '../../cluster/peer-poll.ts';
 import type { StartOverRequest } from '../../cluster/start-over.ts';
 import { peerAddresses, soleVoter } from '../../cluster/voters.ts';
@@ -13,9 +12,10 @@ import { unusable } from '../../datadir/unusable.ts';
 import { REASONS } from '../../health/reasons.ts';
 import { COMPARE_COPIES, MOVE_AWAY } from '../../storage/advice.ts';
 import type { Storage } from '../../storage/storage.ts';
-import type { Platform } from '../io.ts';
+import type { RecoveredData } from '../disk/data-directory.ts';
+import type { Lifetime } from '../startup/lifetime.ts';
 import { completed } from './bootstrap.ts';
-import type { ReplicatedRole } from './replicated.ts';
+import type { MemberPort } from './member-parts.ts';
 
 const RETRY_MS = 200;
 const AWAITING_EMPTY_PEERS =
@@ -23,26 +23,20 @@ const AWAITING_EMPTY_PEERS =
 const PEERS_HAVE_DATA =
   'data directory belongs to a standalone server, but its peers have the data of another ensemble';
 
-interface ConversionOptions {
-  readonly role: ReplicatedRole & { readonly lineage: LineageDriver };
-  readonly io: Pick<Platform, 'clock' | 'logger' | 'stopped'>;
-  readonly storage: Storage;
-  readonly dataDir: string;
-  readonly needs: ConversionNeeds;
-  /** Receives the servers that it waits for. */
-  readonly onWait: (servers: readonly number[]) => void;
-}
-
 /**
  * Makes a member that starts on standalone or rescued data the sole voter, whatever its myid. The
  * other servers in its files follow as learners until they are added.
  */
 export async function convertStandaloneData(
-  options: ConversionOptions,
-  recovered: Recovered,
+  life: Lifetime,
+  role: MemberPort,
+  { storage, recovered }: RecoveredData,
+  needs: ConversionNeeds,
 ): Promise<Recovered | StartOverRequest> {
-  const { role, storage } = options;
-  await role.startWait.during(() => awaitEmptyQuorum(options));
+  // The wait for peers may last until `quoll resolve`, which needs the token.
+  await life.process.listener.writeLocalAccess();
+  await life.process.listener.syncLocalAccess();
+  await role.startWait.during(() => awaitEmptyQuorum(life, role, storage, needs));
   if (role.lineage.departure !== null) return role.lineage.departure;
   if (!hasOtherVoters(recovered.hardState.configuration, role.serverId)) return recovered;
   const hardState = { ...recovered.hardState, configuration: soleVoter(role.serverId) };
@@ -51,13 +45,17 @@ export async function convertStandaloneData(
 }
 
 /** The other servers may already be an ensemble, so a quorum must show that they are not. */
-async function awaitEmptyQuorum(options: ConversionOptions): Promise<void> {
-  const { role, io, storage, dataDir, onWait } = options;
+async function awaitEmptyQuorum(
+  { config: { dataDir }, io, process, scope }: Lifetime,
+  role: MemberPort,
+  storage: Storage,
+  planned: ConversionNeeds,
+): Promise<void> {
   const { serverId, peerPoll, lineage } = role;
   const peers = peerAddresses(role.servers, null).filter((peer) => peer.serverId !== serverId);
   // An operator has chosen recovered data, also with `--into`, which names no server.
   const isRecovered = lineage.summary.ancestors.length > 0;
-  const needs = isRecovered && options.needs !== 'all-voters' ? 'quorum' : options.needs;
+  const needs = isRecovered && planned !== 'all-voters' ? 'quorum' : planned;
   const facts = {
     serverId,
     clusterId: storage.identity.clusterId,
@@ -65,6 +63,12 @@ async function awaitEmptyQuorum(options: ConversionOptions): Promise<void> {
     needs,
     isRelative: (clusterId: Uint8Array) => lineage.isRelative(clusterId),
   };
+  let servers: readonly number[] = [];
+  const stopReporting = scope.add(
+    process.status.report(() =>
+      lineage.refusesClients ? [] : [{ code: 'awaiting-empty-voters', servers }],
+    ),
+  );
   let logged = '';
   let awaitsSilentPeer = false;
   for (;;) {
@@ -93,9 +97,10 @@ async function awaitEmptyQuorum(options: ConversionOptions): Promise<void> {
     }
     awaitsSilentPeer = !role.startWait.isOver && awaitedIn(probes).length > 0;
     const isFree = !awaitsSilentPeer && !lineage.isLooking && !lineage.refusesClients;
-    if (lineage.departure ? lineage.mayDepart : plan.kind === 'convert' && isFree) return;
+    if (lineage.departure ? lineage.mayDepart : plan.kind === 'convert' && isFree)
+      return stopReporting();
     io.stopped?.throwIfAborted();
-    onWait(plan.missing);
+    servers = plan.missing;
     if (plan.missing.length > 0 && plan.missing.join() !== logged) {
       const { advice } = REASONS['awaiting-empty-voters'];
       io.logger.warn({ servers: plan.missing, advice }, AWAITING_EMPTY_PEERS);

@@ -1,19 +1,16 @@
 import { hexOf, sameBytes } from '../../../common/base/bytes.ts';
 import type { Peer } from '../../../common/io/network.ts';
 import { schedulerOf } from '../../../common/io/scheduler.ts';
+import type { Scope } from '../../../common/io/scope.ts';
 import { parseServerLine } from '../../../common/protocol/server-line.ts';
 import { isVoterIn } from '../../../core/paxos/configuration.ts';
 import { Quorums } from '../../../core/paxos/quorum.ts';
-import type { Membership } from '../../../core/state/membership.ts';
 import { distinct } from '../../cluster/admission/address-book.ts';
 import { quorumAddresses } from '../../cluster/admission/addresses.ts';
 import type { MemberAdmission } from '../../cluster/admission/member-admission.ts';
-import type { PeerNotesStore } from '../../cluster/admission/peer-notes-store.ts';
-import type { StartupWatermarks } from '../../cluster/admission/startup-watermarks.ts';
 import type { Fetcher } from '../../cluster/catch-up/fetcher.ts';
 import type { GossipAgent } from '../../cluster/gossip/agent.ts';
-import type { LineageDriver } from '../../cluster/lineage/driver.ts';
-import { addressesInFiles, type ServerLines } from '../../cluster/reconfig/server-lines.ts';
+import { addressesInFiles } from '../../cluster/reconfig/server-lines.ts';
 import type { DataGuard } from '../../cluster/security/data-guard.ts';
 import { parseAddress } from '../../cluster/transport/address.ts';
 import { type Hello, Purpose } from '../../cluster/transport/hello.ts';
@@ -22,32 +19,23 @@ import {
   NOT_A_MEMBER,
   refuseForeign,
 } from '../../cluster/transport/listener.ts';
-import type { NonMemberIdentities } from '../../cluster/transport/non-members.ts';
 import { isDynamicObserver } from '../../cluster/transport/origin.ts';
 import type { PeerAddress, PeerConnections } from '../../cluster/transport/peers.ts';
 import type { Replica } from '../../replica/replica.ts';
-import type { PeeringOptions } from '../instance/peering.ts';
-import type { ReplicatedRole } from './replicated.ts';
+import type { Storage } from '../../storage/storage.ts';
+import type { RecoveredMember } from './member-parts.ts';
 
-export interface MemberPeeringOptions extends PeeringOptions {
-  readonly role: ReplicatedRole & {
-    readonly firstMembership: Membership | null;
-    readonly line: string;
-    readonly lineage: LineageDriver;
-    readonly serverLines: ServerLines | null;
-    readonly nonMembers: NonMemberIdentities;
-    readonly peerNotes: PeerNotesStore;
-    readonly startState: StartupWatermarks;
-  };
-}
-
-/** What `MemberPeering` creates or receives after `KnownPeers`, which these parts need too. */
-interface PeeringParts {
-  /** Null while the peering is not running. */
-  readonly replica: Replica | null;
-  readonly gossip: GossipAgent | null;
+interface KnownPeersOptions {
+  readonly role: RecoveredMember;
+  readonly replica: Replica;
+  readonly storage: Storage;
+  readonly guard: DataGuard;
+  readonly admission: MemberAdmission;
   readonly peers: PeerConnections;
-  readonly fetcher: Fetcher;
+  readonly gossip: GossipAgent | null;
+  /** It fetches from these peers, so it is built later. */
+  readonly fetcher: () => Fetcher;
+  readonly scope: Scope;
 }
 
 /** The members and learners that a member knows: where to dial them, and whom to refuse. */
@@ -59,19 +47,15 @@ export class KnownPeers implements CallerChecks {
   readonly connected: Map<number, Hello> = new Map();
   /** Those of them that follow the log without being members. */
   readonly learners: Map<number, PeerAddress> = new Map();
-  private readonly options: MemberPeeringOptions;
-  private readonly parts: PeeringParts;
+  readonly replica: Replica;
+  private readonly options: KnownPeersOptions;
 
-  constructor(options: MemberPeeringOptions, admission: MemberAdmission, parts: PeeringParts) {
+  constructor(options: KnownPeersOptions) {
     this.options = options;
     this.clusterId = options.storage.identity.clusterId;
     this.guard = options.guard;
-    this.admission = admission;
-    this.parts = parts;
-  }
-
-  get replica(): Replica | null {
-    return this.parts.replica;
+    this.admission = options.admission;
+    this.replica = options.replica;
   }
 
   members(): readonly PeerAddress[] {
@@ -96,29 +80,31 @@ export class KnownPeers implements CallerChecks {
 
   /** False while old entries are applied, whose membership may lack the current members. */
   get hasCurrentMembership(): boolean {
-    const reached = this.options.membership()?.number ?? 0;
-    return reached >= (this.replica?.paxos.status.configuration.id ?? 0);
+    const reached = this.replica.state.membership?.number ?? 0;
+    return reached >= this.replica.paxos.status.configuration.id;
   }
 
   /** While old entries are applied, only the configuration has the current voters. */
   lists(serverId: number): boolean {
-    const configuration = this.replica?.paxos.status.configuration;
-    const isVoter = configuration !== undefined && isVoterIn(configuration, serverId);
+    const configuration = this.replica.paxos.status.configuration;
+    const isVoter = isVoterIn(configuration, serverId);
     return isVoter || this.admission.addressBook.hasLineFor(serverId);
   }
 
   isConnected(serverId: number): boolean {
-    return this.parts.peers.isConnected(serverId);
+    return this.options.peers.isConnected(serverId);
   }
 
-  canElect({ paxos }: Replica, withSelf = true): boolean {
+  canElect(withSelf = true): boolean {
     const { role } = this.options;
     const reached = this.members().filter(
       ({ serverId }) =>
-        this.parts.peers.isConnected(serverId) && this.admission.gate.counts(serverId),
+        this.options.peers.isConnected(serverId) && this.admission.gate.counts(serverId),
     );
     const ids = [...(withSelf ? [role] : []), ...reached].map(({ serverId }) => serverId);
-    return new Quorums(paxos.status.configuration.quorums).isElectionQuorum(new Set(ids));
+    return new Quorums(this.replica.paxos.status.configuration.quorums).isElectionQuorum(
+      new Set(ids),
+    );
   }
 
   /**
@@ -126,7 +112,7 @@ export class KnownPeers implements CallerChecks {
    * Only the files make it count.
    */
   seenAt({ serverId, addresses, identity }: PeerAddress): Peer[] {
-    const row = identity === null ? undefined : this.parts.gossip?.driver?.find(hexOf(identity));
+    const row = identity === null ? undefined : this.options.gossip?.driver?.find(hexOf(identity));
     const seen = parseAddress(row?.meta.bulkAddress ?? '');
     const line = parseServerLine(this.connected.get(serverId)?.line ?? '');
     return distinct([
@@ -164,7 +150,7 @@ export class KnownPeers implements CallerChecks {
   /** For operators' requests. A copy has a member's ids too, so the process must be the same. */
   refuseNonMember(hello: Hello): string | null {
     const { serverId, process } = hello;
-    const connected = this.parts.peers.callerOf(serverId);
+    const connected = this.options.peers.callerOf(serverId);
     const isSame =
       process !== undefined && connected !== null && sameBytes(process, connected.process);
     const isMember = this.members().some((one) => one.serverId === serverId);
@@ -173,15 +159,15 @@ export class KnownPeers implements CallerChecks {
   }
 
   onConnection(hello: Hello, isHere: boolean): void {
-    schedulerOf(this.options.io.clock).noteChange();
+    schedulerOf(this.replica.clock).noteChange();
     const { serverId } = hello;
-    this.parts.fetcher.doubt(serverId);
+    this.options.fetcher().doubt(serverId);
     if (isHere) this.connected.set(serverId, hello);
     else this.connected.delete(serverId);
     const member = this.members().find((each) => each.serverId === serverId);
     // An observer is not tied to a replica id. Record this one, in case it becomes a voter.
     if (member?.identity === null) this.options.role.nonMembers.note(hello);
-    if (member !== undefined || this.replica === null) return;
+    if (member !== undefined || this.options.scope.isEnded) return;
     if (isHere) {
       this.addLearner(hello);
       return;
@@ -193,21 +179,21 @@ export class KnownPeers implements CallerChecks {
   }
 
   membersChanged(): void {
-    schedulerOf(this.options.io.clock).noteChange();
+    schedulerOf(this.replica.clock).noteChange();
     this.admission.membersChanged();
     const members = this.members();
     for (const { serverId } of members) {
       // Members get the log anyway. A learner entry would outlast the server's removal.
-      if (this.learners.delete(serverId)) this.replica?.paxos.removeLearner(serverId);
+      if (this.learners.delete(serverId)) this.replica.paxos.removeLearner(serverId);
     }
-    this.replica?.paxos.setReplaced(this.isReplaced(members));
+    this.replica.paxos.setReplaced(this.isReplaced(members));
     this.dialMembers();
     // A removed server that keeps running follows as a learner, as in ZooKeeper.
     const ids = new Set(members.map(({ serverId }) => serverId));
     for (const [id, hello] of this.connected) {
       // A replaced server that keeps running must not act as the member. It is given the reason
       // when it reconnects.
-      if (this.hasCurrentMembership && this.refuse(hello) !== null) this.parts.peers.letGo(id);
+      if (this.hasCurrentMembership && this.refuse(hello) !== null) this.options.peers.letGo(id);
       else if (!ids.has(id) && !this.learners.has(id)) this.addLearner(hello);
     }
     this.options.role.listener.reauthorize();
@@ -218,7 +204,7 @@ export class KnownPeers implements CallerChecks {
     const members = this.members();
     const learners = [...this.learners.values()];
     const isMember = (id: number): boolean => members.some(({ serverId }) => serverId === id);
-    this.parts.peers.setMembers([
+    this.options.peers.setMembers([
       ...members,
       ...learners.filter(({ serverId }) => !isMember(serverId)),
     ]);
@@ -237,9 +223,9 @@ export class KnownPeers implements CallerChecks {
     const addresses = quorumAddresses(line);
     const { serverId, identity } = hello;
     this.learners.set(serverId, { serverId, addresses, identity });
-    this.replica?.paxos.addLearner(serverId);
+    this.replica.paxos.addLearner(serverId);
     this.membersChanged();
     // It may be the only way to the log that names the current members.
-    if (!this.hasCurrentMembership) this.parts.fetcher.start(serverId);
+    if (!this.hasCurrentMembership) this.options.fetcher().start(serverId);
   }
 }

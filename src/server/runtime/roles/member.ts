@@ -1,454 +1,219 @@
-import { assert } from '../../../common/base/assert.ts';
-import { printEnsemble } from '../../../common/protocol/ensemble-text.ts';
-import { hasWildcard, type ServerLine } from '../../../common/protocol/server-line.ts';
-import type { Entry } from '../../../core/paxos/entry.ts';
-import { type Member, type Membership, membershipText } from '../../../core/state/membership.ts';
-import type { ProcessStatus } from '../../admin/process-status.ts';
-import type { BootstrapGate } from '../../archive/bootstrap-gate.ts';
-import { pointsAtLog } from '../../cluster/admission/addresses.ts';
+import { hasWildcard } from '../../../common/protocol/server-line.ts';
 import { initialNotes } from '../../cluster/admission/initial-notes.ts';
 import { PeerNotesStore } from '../../cluster/admission/peer-notes-store.ts';
-import { serveProbes } from '../../cluster/admission/probe.ts';
 import { StartupWatermarks } from '../../cluster/admission/startup-watermarks.ts';
-import { boundTo, NEVER_USED } from '../../cluster/admission/used-addresses.ts';
-import {
-  type BootstrapDecision,
-  EnsembleBootstrap,
-} from '../../cluster/bootstrap/ensemble-bootstrap.ts';
-import {
-  conversionCommandOf,
-  genesisBody,
-  genesisEntry,
-  membershipIn,
-} from '../../cluster/bootstrap/genesis.ts';
-import { serveJoining } from '../../cluster/bootstrap/joining.ts';
-import type { BootstrapObstacle } from '../../cluster/bootstrap/plan.ts';
-import { type Seed, SPENT } from '../../cluster/bootstrap/seeds.ts';
-import { type KnownMember, serveBootstrap } from '../../cluster/bootstrap/summary.ts';
-import { publishedServers } from '../../cluster/bootstrap/texts.ts';
-import { type GossipEndpoint, memberEndpoint } from '../../cluster/gossip/meta.ts';
-import type { JoinSettings } from '../../cluster/lineage/dispute.ts';
-import { LineageDriver } from '../../cluster/lineage/driver.ts';
-import { LINEAGE } from '../../cluster/lineage/summary.ts';
-import { answering } from '../../cluster/peer-poll.ts';
+import { boundTo } from '../../cluster/admission/used-addresses.ts';
+import { conversionCommandOf, membershipIn } from '../../cluster/bootstrap/genesis.ts';
+import type { GossipAgent } from '../../cluster/gossip/agent.ts';
+import { type GossipRole, memberEndpoint } from '../../cluster/gossip/meta.ts';
 import { loadServerLines, logVoterMismatch } from '../../cluster/reconfig/load-server-lines.ts';
 import { LocalConfigUpdater } from '../../cluster/reconfig/local-config-updater.ts';
-import { PublishedAddress } from '../../cluster/reconfig/published-address.ts';
-import type { ServerLines } from '../../cluster/reconfig/server-lines.ts';
-import type { StartOverRequest } from '../../cluster/start-over.ts';
-import { CONFLICTING } from '../../cluster/start-over.ts';
+import { type Publication, PublishedAddress } from '../../cluster/reconfig/published-address.ts';
+import { RESTARTING } from '../../cluster/start-over.ts';
 import { NonMemberIdentities } from '../../cluster/transport/non-members.ts';
-import {
-  bootstrapText,
-  configurationOf,
-  lineOf,
-  paxosConfigurationOf,
-  peerAddresses,
-  serversInFiles,
-} from '../../cluster/voters.ts';
-import type { EnsembleConfig, GossipConfig } from '../../config/server-config.ts';
-import type { Directories } from '../../datadir/offline.ts';
-import type { Recovered } from '../../datadir/recover.ts';
-import type { Restored } from '../../datadir/restore.ts';
-import { lineageDirectory, listSetAside, type SetAside, UNUSED } from '../../datadir/set-aside.ts';
-import type { Condition } from '../../health/service-state.ts';
-import { loadOrCreateIdentity } from '../../storage/directory/identity.ts';
-import { entryChecksums } from '../../storage/log/record.ts';
-import type { Io } from '../io.ts';
-import { createHistory } from '../seed/create-history.ts';
+import { bootstrapText, serversInFiles } from '../../cluster/voters.ts';
+import type { EnsembleConfig } from '../../config/server-config.ts';
+import { setAside, UNUSED } from '../../datadir/set-aside.ts';
+import type { RecoveredData, ServerIdentity } from '../disk/data-directory.ts';
+import { isOnLoopback } from '../endpoint/quorum-port.ts';
+import type { ReplicaCore } from '../instance/replica-core.ts';
+import { seedMember } from '../seed/bootstrap.ts';
 import { isIncomplete } from '../startup/history.ts';
-import type { BootstrapResult } from './bootstrap.ts';
-import type { Carried } from '../startup/carried.ts';
+import type { Lifetime, Outcome } from '../startup/lifetime.ts';
+import { genesisOf, persistBootstrap } from './bootstrap.ts';
 import { convertStandaloneData } from './conversion.ts';
 import { fetchFirstSnapshot } from './first-snapshot.ts';
-import { LoopbackBindDetector } from '../endpoint/loopback-detector.ts';
+import type { MemberPort, RecoveredMember } from './member-parts.ts';
 import { MemberPeering } from './member-peering.ts';
-import type { Peering, PeeringOptions } from '../instance/peering.ts';
-import { openQuorumPort } from '../endpoint/quorum-port.ts';
-import { rejectedCredentials } from '../endpoint/rejected-credentials.ts';
-import { type Lasting, ReplicatedRole } from './replicated.ts';
-import type { Preparing, ServerRole } from './role.ts';
+import { openMemberPort } from './member-port.ts';
+import { answerNewcomers } from './newcomers.ts';
 
-/**
- * How long after a take-over the handoff is offered to preloaded peers. A peer that asks later
- * fetches a snapshot.
- */
-const HANDOFF_MS = 30_000;
+const SETTING_ASIDE =
+  'this server has run standalone without any client: setting its files aside, and starting empty';
 
-/** A server that a server line names, whether it votes or observes. */
-export class MemberRole extends ReplicatedRole implements ServerRole {
-  readonly isDynamic = false;
-  readonly local: LocalConfigUpdater;
-  readonly lineage: LineageDriver;
-  readonly line: string;
-  readonly nonMembers: NonMemberIdentities = new NonMemberIdentities();
-  /** The members in slot 1, decided or not; null if that slot was trimmed. */
-  firstMembership: Membership | null = null;
-  /** Null if the files do not control the membership. */
-  serverLines: ServerLines | null = null;
-  /** Set if the ensemble starts, or has started, from existing data. */
-  seed: Seed | undefined;
-  /** Null without an archive. */
-  readonly gate: BootstrapGate | null;
-  /** The data that an empty server had earlier, oldest first. */
-  private setAside: readonly SetAside[] = [];
-  private handoff: Uint8Array | null = null;
-  private cancelHandoffTimer: (() => void) | null = null;
-  /** The servers that a conversion of standalone data waits for; null outside a conversion. */
-  private awaitedByConversion: readonly number[] | null = null;
-  private stopReporting: (() => void) | null = null;
-  private readonly text: string;
-  private readonly carried: Carried['member'];
-  private readonly published: PublishedAddress;
-  private bootstrapper: EnsembleBootstrap | null = null;
-  readonly startState: StartupWatermarks = new StartupWatermarks(() => this.peerNotes);
-  private peerMemory: PeerNotesStore | null = null;
-  /** The addresses of the ensemble that this server has found while it was empty. */
-  private joined: readonly string[] = [];
+/** Runs a server that a server line names, whether it votes or observes. */
+export async function runMember(life: Lifetime, ensemble: EnsembleConfig): Promise<Outcome> {
+  const { config, io, process } = life;
+  await life.openSourceAndPorts();
+  const { port, bootstrap } = await openMemberPort(life, ensemble);
+  // It has waited for its own name to resolve, which may be the client address too.
+  await process.listener.listen();
+  process.listener.announce();
+  if (life.offer !== null) await seedMember(config, io, bootstrap, life.offer);
+  await life.finishSeed();
+  life.warnIfUnencrypted(!isOnLoopback(ensemble));
 
-  constructor(
-    io: Io,
-    config: EnsembleConfig,
-    identity: Uint8Array,
-    place: Directories,
-    gate: BootstrapGate | null,
-    settings: JoinSettings,
-    lasting: Lasting,
-  ) {
-    super(io, config, identity, place.dataDir, lasting);
-    this.carried = lasting.carried?.member;
-    this.gate = gate;
-    this.startSecurity(false);
-    this.published = new PublishedAddress(io, this, place.dataDir);
-    this.local = new LocalConfigUpdater(
-      io,
-      config,
-      this.listener,
-      this.published,
-      () => this.peerNotes,
-    );
-    this.lineage = new LineageDriver(this, io, lineageDirectory(io, place), settings);
-    this.line = lineOf(config.servers, config.serverId);
-    this.text = bootstrapText(config);
+  if (!life.found.isFormatted) life.enter('bootstrapping');
+  const found = life.found.isFormatted ? null : await bootstrap.discover(null);
+  let { plan, storage, recovered } = await life.recover(selfOf(port), found?.clusterId ?? null);
+  if (plan.kind === 'set-aside') {
+    io.logger.info({ dataDir: config.dataDir }, SETTING_ASIDE);
+    return { next: config, change: () => setAside(io, config, { reason: UNUSED }) };
   }
-
-  get hasPeers(): boolean {
-    return this.config.servers.length > 1;
-  }
-
-  get obstacle(): BootstrapObstacle | null {
-    return this.bootstrapper?.obstacle ?? null;
-  }
-
-  get trustsLog(): boolean {
-    return this.peerMemory?.trustsLog === true;
-  }
-
-  get peerNotes(): PeerNotesStore {
-    assert(this.peerMemory !== null, 'the notes about peers are not loaded yet');
-    return this.peerMemory;
-  }
-
-  /** A copy must not advertise the address of its source. */
-  get publishedLine(): ServerLine | null {
-    return this.trustsLog ? this.published.known.line : null;
-  }
-
-  /** Loads or creates the replica id, and opens the quorum port. */
-  static async open(
-    io: Io,
-    config: EnsembleConfig,
-    place: Directories,
-    gate: BootstrapGate | null,
-    settings: JoinSettings,
-    lasting: Lasting,
-  ): Promise<MemberRole> {
-    const { disk, checksums, secrets } = io;
-    const fresh = secrets.randomBytes(16);
-    const identity = await loadOrCreateIdentity(disk, checksums, place.dataDir, fresh);
-    const role = new MemberRole(io, config, identity, place, gate, settings, lasting);
-    const { carried } = role;
-    if (carried !== undefined) role.lineage.resume(carried.lineage);
-    await role.lineage.load();
-    if (carried === undefined) await openQuorumPort(role.listener, config, io);
-    else await role.local.resume(carried.placement);
-    role.lineage.start();
-    return role;
-  }
-
-  /** Reports what keeps this server from working with its peers, until the role closes. */
-  reportTo(status: ProcessStatus): void {
-    const detector = new LoopbackBindDetector(this.config, this.listener, this.io);
-    const stopSampling = status.sampler.add(() => [
-      ...detector.conditions,
-      ...rejectedCredentials(this),
-    ]);
-    const unregister = status.report(() => [
-      ...this.setAsideWithoutLeader(),
-      ...(this.awaitedByConversion !== null && !this.lineage.refusesClients
-        ? [{ code: 'awaiting-empty-voters', servers: this.awaitedByConversion } as const]
-        : []),
-    ]);
-    this.stopReporting = () => {
-      detector.stop();
-      stopSampling();
-      unregister();
-    };
-  }
-
-  /** The leader for which this server gave up its log may have been a rolled-back voter. */
-  private setAsideWithoutLeader(): Condition[] {
-    const detail = this.conflictingCopy();
-    if (detail === undefined || this.obstacle?.code !== 'awaiting-admission') return [];
-    const peers = answering(this.peerPoll.read(LINEAGE, this.lineage.neighbors.peers()));
-    if (peers.some(({ reply }) => reply.hasLeader)) return [];
-    return [{ code: 'set-aside-without-leader', detail }];
-  }
-
-  private conflictingCopy(): string | undefined {
-    const last = this.setAside.at(-1);
-    return last?.reason === CONFLICTING ? `set-aside/${last.number}` : undefined;
-  }
-
-  withConfiguration(recovered: Recovered): Recovered {
-    return recovered;
-  }
-
-  async prepare({
-    plan,
-    found,
-    storage,
-    recovered,
-  }: Preparing): Promise<Recovered | StartOverRequest> {
-    const { io, dataDir, config } = this;
-    let result = recovered;
-    const { clusterId } = storage.identity;
-    this.lineage.belongsTo(clusterId, recovered.state);
-    if (plan.kind === 'convert') {
-      this.awaitedByConversion = [];
-      const onWait = (servers: readonly number[]): void => {
-        this.awaitedByConversion = servers;
-      };
-      const converted = await convertStandaloneData(
-        { role: this, io, storage, dataDir, needs: plan.needs, onWait },
-        recovered,
-      );
-      this.awaitedByConversion = null;
-      if ('change' in converted) return converted;
-      result = converted;
+  const { clusterId } = storage.identity;
+  port.lineage.belongsTo(clusterId, recovered.state);
+  if (plan.kind === 'convert') {
+    const converted = await convertStandaloneData(life, port, { storage, recovered }, plan.needs);
+    if ('change' in converted) {
+      io.logger.warn({ reason: converted.reason }, RESTARTING);
+      return { next: config, change: converted.change };
     }
-    await this.loadMemory({ plan, found, storage, recovered });
-    this.lineage.belongsTo(clusterId, recovered.state, this.peerNotes);
-    const { inheritedLines } = found;
-    this.serverLines = await loadServerLines(io.disk, dataDir, config, result, inheritedLines);
-    if (plan.kind === 'bootstrap') {
-      result = await this.bootstrapFromPeers(storage, recovered);
-      this.peerNotes.used = boundTo(this.peerNotes.used, this.joined);
-      await fetchFirstSnapshot(this, io, storage, result);
-    }
-    const isNew = this.bootstrapper !== null || result.state.membership === null;
-    this.published.known = this.carried?.publication ?? {
-      line: null,
-      stored: found.publishedLine,
-      isNew,
-    };
-    logVoterMismatch(io.logger, config, result);
-    return result;
+    recovered = converted;
   }
+  const peerNotes = await loadNotes(life, ensemble, { storage, recovered });
+  port.lineage.belongsTo(clusterId, recovered.state, peerNotes);
+  const lines = life.found.inheritedLines;
+  const serverLines = await loadServerLines(io.disk, config.dataDir, ensemble, recovered, lines);
+  if (plan.kind === 'bootstrap') {
+    const result = found ?? (await bootstrap.discover(clusterId));
+    recovered = await persistBootstrap(storage, recovered, result);
+    peerNotes.used = boundTo(peerNotes.used, bootstrap.joined);
+    await fetchFirstSnapshot(port, io, storage, recovered);
+  }
+  const isNew = bootstrap.hasNegotiated || recovered.state.membership === null;
+  logVoterMismatch(io.logger, ensemble, recovered);
+  if (storage.snapshots.newestSlot > recovered.applied.slot) {
+    // That first snapshot has been installed.
+    await life.directory.close();
+    ({ storage, recovered } = await life.directory.recover(selfOf(port), null));
+  }
+  await life.prepareToServe(storage);
+  const genesis = await genesisOf(storage);
 
-  private async loadMemory({ found, storage, recovered }: Preparing): Promise<void> {
-    const { io, dataDir, config, text } = this;
-    const { peerNotes, inheritedLines } = found;
-    // Stored by 0.1.0: a directory without notes, for which the inherited lines stand in.
-    const hasSameLines = inheritedLines === text;
-    const hasChanged = (recovered.state.membership?.number ?? 1) > 1;
-    const notes = initialNotes(peerNotes, io.checksums, {
-      clusterId: storage.identity.clusterId,
-      serverId: config.serverId,
-      isEmpty: recovered.state.membership === null,
-      files: serversInFiles(config),
-      logged: recovered.state.membership?.members ?? [],
-      hasSameLines,
-      wasReconfigured: hasChanged && (hasSameLines || inheritedLines === null),
-    });
-    const { disk, checksums, clock, logger } = io;
-    this.peerMemory = new PeerNotesStore({ disk, checksums, clock, logger, dataDir }, notes);
-    this.peerMemory.noteReplay(recovered);
-    // Before the inherited lines are rewritten: a start without notes would call them unchanged.
-    if (peerNotes === null && !hasSameLines) await this.peerMemory.flush();
-  }
-
-  needsCatchUp(recovered: Recovered): boolean {
-    return isIncomplete(recovered);
-  }
-
-  conversionCommand(clusterId: Uint8Array): Uint8Array | null {
-    return conversionCommandOf(this, clusterId);
-  }
-
-  /** Waits until this server is to create the ensemble, or has found it. */
-  negotiate(
-    commit: (() => Promise<void>) | null,
-    isFormatted: boolean,
-  ): Promise<BootstrapDecision> {
-    const { config, identity, listener, peerIo, line, text, io } = this;
-    const { servers, serverId } = config;
-    const others = peerAddresses(servers, null).filter((peer) => peer.serverId !== serverId);
-    const options = { io: peerIo, clock: io.clock, listener, serverId, identity, line, text };
-    const quorums = config.majorityBootstrap ? configurationOf(config).quorums : undefined;
-    const policy = { quorums, mayHaveGrown: config.mayHaveGrown === true };
-    const bootstrapper = new EnsembleBootstrap({
-      ...options,
-      ...policy,
-      awaitsReplacement: config.autoReplace,
-      conflictingCopy: this.conflictingCopy(),
-      ranStandalone: this.setAside.some(({ reason }) => reason === UNUSED),
-      hasSetAside: this.setAside.length > 0,
-      seed: this.seed,
-      commit,
-      gate: this.gate,
-      voterSpec: configurationOf(config).quorums,
-      peerPoll: this.peerPoll,
-      isFormatted,
-      others,
-    });
-    this.bootstrapper = bootstrapper;
-    return this.startWait.during(() => bootstrapper.enter());
-  }
-
-  genesisBody(
-    clusterId: Uint8Array,
-    { texts, identities }: BootstrapDecision & { kind: 'create' },
-  ): Uint8Array {
-    const servers = publishedServers(this.servers, this.serverId, texts);
-    return genesisBody({ ...this.config, servers }, clusterId, identities);
-  }
-
-  offerHandoff(handoff: Uint8Array): void {
-    this.handoff = handoff;
-    this.cancelHandoffTimer = this.io.clock.after(HANDOFF_MS, () => {
-      this.handoff = null;
-    });
-  }
-
-  protected override async discover(clusterId: Uint8Array | null): Promise<BootstrapResult> {
-    const { config, io, serverId } = this;
-    io.logger.info({ server: serverId }, 'empty data directory: waiting for peers to bootstrap');
-    this.setAside = await listSetAside(io.disk, this.lineage.directory);
-    serveProbes(this, clusterId, {
-      onLeader: (hello) => this.bootstrapper?.noteMember(hello),
-      configurationId: () => 0,
-      used: () => NEVER_USED,
-    });
-    const result = await this.negotiate(null, clusterId !== null);
-    const restored = this.gate?.permit?.restored ?? null;
-    this.gate?.stop();
-    if (result.kind === 'create' && restored !== null) return this.createFrom(restored, result);
-    const sums = entryChecksums(io.checksums);
-    if (result.kind === 'create') {
-      const id = clusterId ?? io.secrets.randomBytes(16);
-      const body = this.genesisBody(id, result);
-      const configuration = configurationOf(config);
-      return { clusterId: id, genesis: genesisEntry(sums, serverId, body), configuration };
-    }
-    this.joined = (await this.bootstrapper?.addressesOf(result)) ?? [];
-    const { clusterId: id, genesis, creatorId, configuration } = result.ensemble;
-    const first = genesis === null ? null : genesisEntry(sums, creatorId, genesis);
-    return { clusterId: id, genesis: first, configuration };
-  }
-
-  /** Starts the history with a snapshot, which the other voters fetch. */
-  private async createFrom(
-    { state, ancestors }: Restored,
-    negotiation: BootstrapDecision & { kind: 'create' },
-  ): Promise<BootstrapResult> {
-    const { io, config, serverId, identity: replicaId } = this;
-    const genesis = { serverId, bodyFor: (id: Uint8Array) => this.genesisBody(id, negotiation) };
-    const { clusterId } = await createHistory(
-      io,
-      this.lineage.directory,
-      { kind: 'memory', state, ancestors },
-      { replicaId, firstZxid: 0, genesis },
-    );
-    await this.lineage.load();
-    this.seed = SPENT;
-    return { clusterId, genesis: null, configuration: configurationOf(config) };
-  }
-
-  serveBootstrap(
-    clusterId: Uint8Array,
-    genesis: Entry | null,
-    membership: () => Membership | null,
-  ): void {
-    const { identity, text, listener } = this;
-    const slotOne = { creatorId: genesis?.replica ?? 0, genesis: genesis?.body ?? null };
-    this.firstMembership = genesis === null ? null : membershipIn(genesis);
-    const known = () => membership() ?? this.firstMembership;
-    const summary = () => {
-      const present = known();
-      // A standalone server's log has no members until its conversion is decided.
-      if (present === null) return null;
-      const configuration = paxosConfigurationOf(present);
-      const members = present.members.map(knownMember);
-      const { handoff } = this;
-      return {
-        identity,
-        text,
-        ensemble: { clusterId, members, configuration, handoff, ...slotOne },
-      };
-    };
-    serveBootstrap(listener, summary, (hello) => this.nonMembers.note(hello));
-    serveProbes(this, clusterId, {
-      // Only an empty server looks for an ensemble.
-      onLeader: () => {},
-      configurationId: () => membership()?.number ?? 0,
-      used: () => this.peerNotes.used,
-    });
-    serveJoining(listener, () => {
-      const present = known();
-      // An observer of a copied ensemble must not be sent to the original.
-      const isOurs =
-        present !== null &&
-        (this.trustsLog || pointsAtLog(this.servers, present.members, this.serverId));
-      const text = isOurs ? membershipText(present) : printEnsemble(this.config, 0);
-      return { clusterId, membershipText: text, ...slotOne };
-    });
-  }
-
-  async gossipEndpoint(_: GossipConfig, findHost: () => Promise<string>): Promise<GossipEndpoint> {
-    const { bound } = this.local;
-    const advertised = hasWildcard(bound) && this.hasPeers ? await findHost() : undefined;
-    return memberEndpoint({ ...this.config, servers: [bound] }, advertised);
-  }
-
-  createPeering(options: PeeringOptions): Peering {
-    return new MemberPeering({ ...options, role: this });
-  }
-
-  override carry(): Carried {
-    const { lineage, local, published } = this;
-    const member = {
-      lineage: lineage.memory,
-      placement: local.placement,
-      publication: published.known,
-    };
-    return { ...super.carry(), member };
-  }
-
-  async close(): Promise<void> {
-    this.bootstrapper?.stop();
-    this.stopReporting?.();
-    this.peerPoll.stop();
-    this.forgetInstance();
-    this.cancelHandoffTimer?.();
-    this.published.stop();
-    await this.lineage.stop();
-    await this.local.close();
-    await this.listener.close();
-    await this.peerMemory?.flush();
-  }
+  const member: RecoveredMember = {
+    ...port,
+    peerNotes,
+    serverLines,
+    logPin: process.logPin,
+    startState: new StartupWatermarks(peerNotes),
+    nonMembers: new NonMemberIdentities(),
+    firstMembership: genesis && membershipIn(genesis),
+  };
+  const membership = () => recovered.state.membership;
+  io.peerSecurity?.follow({ membership, trustsLog: () => peerNotes.trustsLog });
+  answerNewcomers(member, { clusterId, genesis, membership, handoff: () => bootstrap.handoff });
+  return serveMember(life, member, { storage, recovered }, isNew);
 }
 
-function knownMember({ id, identity, role }: Member): KnownMember {
-  return { serverId: id, identity, isVoter: role === 'participant' };
+/** Builds the replica, connects it to its peers, and serves. See `Publication.isNew`. */
+async function serveMember(
+  life: Lifetime,
+  member: RecoveredMember,
+  { storage, recovered }: RecoveredData,
+  isNew: boolean,
+): Promise<Outcome> {
+  const { io, scope, restarts, found } = life;
+  const { config, lineage, peerNotes } = member;
+  const carried = life.carried?.member;
+  const publication = carried?.publication ?? { line: null, stored: found.publishedLine, isNew };
+  const published = new PublishedAddress(io, member, life.config.dataDir, publication, scope);
+  const local = new LocalConfigUpdater(io, member, published, peerNotes, scope, carried?.placement);
+  const core = life.createReplica(config, {
+    self: selfOf(member),
+    storage,
+    recovered,
+    turn: member.peerIo.turn,
+    isIncomplete: isIncomplete(recovered),
+    conversionCommand: conversionCommandOf(member, storage.identity.clusterId),
+    beforeSnapshot: () => peerNotes.flush(),
+  });
+  const peering = new MemberPeering({
+    ...restarts,
+    core,
+    role: member,
+    gossipRole: gossipRoleOf(member, local, publication),
+    onArchived: (name) => life.instance?.archiver?.onAnnounced(name),
+  });
+  await life.serve(core, { ...peering.sharing, peering, member: peering, lineage });
+  const { replica, timers } = core;
+  const { startOver } = restarts;
+  const mayHaveGrown = config.mayHaveGrown === true && member.firstMembership !== null;
+  lineage.attach({ replica, storage, peering, startOver, mayHaveGrown }, timers);
+  followMembership(core, local, peering.sharing.gossip);
+  return {
+    carry: () => ({
+      process: member.process,
+      polls: member.peerPoll.memory,
+      member: {
+        waitedMs: member.startWait.spentMs,
+        lineage: lineage.memory,
+        placement: local.placement,
+        publication,
+      },
+    }),
+  };
+}
+
+function selfOf({ serverId, identity, initialConfiguration }: MemberPort): ServerIdentity {
+  return { kind: 'member', serverId, replicaId: identity, configuration: initialConfiguration };
+}
+
+async function loadNotes(
+  life: Lifetime,
+  ensemble: EnsembleConfig,
+  { storage, recovered }: RecoveredData,
+): Promise<PeerNotesStore> {
+  const { disk, checksums, clock, logger } = life.io;
+  const { peerNotes, inheritedLines } = life.found;
+  const { membership } = recovered.state;
+  // Stored by 0.1.0: a directory without notes, for which the inherited lines stand in.
+  const hasSameLines = inheritedLines === bootstrapText(ensemble);
+  const hasChanged = (membership?.number ?? 1) > 1;
+  const notes = initialNotes(peerNotes, checksums, {
+    clusterId: storage.identity.clusterId,
+    serverId: ensemble.serverId,
+    isEmpty: membership === null,
+    files: serversInFiles(ensemble),
+    logged: membership?.members ?? [],
+    hasSameLines,
+    wasReconfigured: hasChanged && (hasSameLines || inheritedLines === null),
+  });
+  const { dataDir } = life.config;
+  const store = new PeerNotesStore({ disk, checksums, clock, logger, dataDir }, notes);
+  store.noteReplay(recovered);
+  // After a failed write, only another process may touch the directory.
+  life.scope.add(() => life.instance?.failure == null && store.flush());
+  // Before the inherited lines are rewritten: a start without notes would call them unchanged.
+  if (peerNotes === null && !hasSameLines) await store.flush();
+  return store;
+}
+
+function gossipRoleOf(
+  { serverId, servers, config, peerNotes }: RecoveredMember,
+  local: LocalConfigUpdater,
+  publication: Publication,
+): GossipRole {
+  return {
+    serverId,
+    servers,
+    isDynamic: false,
+    get trustsLog() {
+      return peerNotes.trustsLog;
+    },
+    // A copy must not advertise the address of its source.
+    get publishedLine() {
+      return peerNotes.trustsLog ? publication.line : null;
+    },
+    gossipEndpoint: async (_, findHost) => {
+      const { bound } = local;
+      const advertised = hasWildcard(bound) && servers.length > 1 ? await findHost() : undefined;
+      return memberEndpoint({ ...config, servers: [bound] }, advertised);
+    },
+  };
+}
+
+function followMembership(
+  core: ReplicaCore,
+  local: LocalConfigUpdater,
+  gossip: GossipAgent | null,
+): void {
+  const { listener, recovered } = core.options;
+  const follow = (): void => {
+    const { membership } = recovered.state;
+    // It skips the outdated configurations that a new server replays while it catches up.
+    const isCurrent = (membership?.number ?? 0) >= recovered.hardState.configuration.id;
+    local.follow(isCurrent ? membership : null, listener, () => void gossip?.rebind());
+  };
+  core.onMembership(follow);
+  follow();
 }

@@ -5,9 +5,9 @@ import type { StartWaitState } from '../../cluster/start-wait.ts';
 import type { PeerAddress } from '../../cluster/transport/peers.ts';
 import { type Diagnosis, diagnose } from '../../health/diagnosis.ts';
 import type { Condition } from '../../health/service-state.ts';
-import type { Replica } from '../../replica/replica.ts';
-import type { KnownPeers, MemberPeeringOptions } from './known-peers.ts';
 import { rejectedCredentials } from '../endpoint/rejected-credentials.ts';
+import type { KnownPeers } from './known-peers.ts';
+import type { MemberPort } from './member-parts.ts';
 
 /** An election takes about a second. After this long without a leader, an operator must act. */
 const CHECKS_BEFORE_WARNING = checksIn('quorumCheck', 10_000);
@@ -24,18 +24,19 @@ interface ReportedPeering {
 
 /** Tells the operator why a member has no leader. */
 export class NoLeaderReporter {
-  private readonly options: MemberPeeringOptions;
+  private readonly role: MemberPort;
   private readonly peering: ReportedPeering;
   private checksWithoutLeader = 0;
   private loggedCause = '';
 
-  constructor(options: MemberPeeringOptions, peering: ReportedPeering) {
-    this.options = options;
+  constructor(role: MemberPort, peering: ReportedPeering) {
+    this.role = role;
     this.peering = peering;
   }
 
   /** While there is no leader, logs the unreachable voters and the addresses that were tried. */
-  logUnreachableVoters(replica: Replica): void {
+  logUnreachableVoters(): void {
+    const { replica } = this.peering.known;
     const checksMax = this.peering.startWaitState === null ? Infinity : CHECKS_IN_START_WAIT_MAX;
     const checks = Math.min(this.checksWithoutLeader + 1, checksMax);
     this.checksWithoutLeader = replica.hasLeader ? 0 : checks;
@@ -52,7 +53,7 @@ export class NoLeaderReporter {
       );
     const lines = missing.map(({ serverId, addresses }) => [serverId, addresses.map(addressText)]);
     const notReached: unknown = Object.fromEntries(lines);
-    const { logger } = this.options.io;
+    const { logger } = this.role.peerIo;
     if (missing.length > 0) {
       logger.warn({ notReached }, 'no leader for 10 seconds; check the unreachable voters');
     }
@@ -65,12 +66,10 @@ export class NoLeaderReporter {
   /** Why there is no leader, once that has lasted. */
   get diagnosis(): Diagnosis | null {
     const { replica, admission } = this.peering.known;
-    if (replica?.hasLeader !== false || this.checksWithoutLeader < CHECKS_BEFORE_WARNING)
-      return null;
-    const { serverId, unresolvedHosts, lineage } = this.options.role;
+    if (replica.hasLeader || this.checksWithoutLeader < CHECKS_BEFORE_WARNING) return null;
+    const { serverId, unresolvedHosts, lineage, peerIo, servers } = this.role;
     // These have reasons of their own.
-    if (lineage.plan.barsElections || rejectedCredentials(this.options.role).length > 0)
-      return null;
+    if (lineage.plan.barsElections || rejectedCredentials(peerIo, servers).length > 0) return null;
     if (this.peering.refusalConditions.length > 0) return null;
     const idsOf = (test: (member: PeerAddress) => boolean): number[] =>
       this.peering.known.others().flatMap((member) => (test(member) ? [member.serverId] : []));

@@ -4,12 +4,11 @@ import { silentLogger } from '../../../common/io/logger.ts';
 import { SimClock } from '../../../common/io/memory/clock.ts';
 import { NodeChecksums } from '../../../common/io/node/checksums.ts';
 import { NodeSecrets } from '../../../common/io/node/crypto/secrets.ts';
+import { Scope } from '../../../common/io/scope.ts';
 import type { Membership } from '../../../core/state/membership.ts';
-import type { GossipAgent } from '../../cluster/gossip/agent.ts';
 import { MemoryNetwork } from '../../cluster/transport/memory-network.test-helper.ts';
 import { peerTime } from '../../cluster/transport/peer-timeouts.test-helper.ts';
 import { DEFAULT_TIMEOUTS as timeouts } from '../../config/timeouts.ts';
-import type { Replica } from '../../replica/replica.ts';
 import { EventLoopTurn } from '../../replica/turn.ts';
 import { ObserverPeering } from './observer-peering.ts';
 
@@ -22,14 +21,13 @@ function observer(
   const network = new MemoryNetwork(clock);
   const id = new Uint8Array(16);
   const nowMs = () => clock.monotonicMs();
-  const role = {
+  const endpoint = {
+    serverId: 300,
     identity: id,
-    trustsLog: true,
-    config: { serverId: 300, servers: [], timeouts },
     listener: { serve: () => {}, sweep: () => {} },
     peerIo: { network, turn: new EventLoopTurn(clock), logger: silentLogger, ...peerTime(nowMs) },
-    findEnsemble: () => found,
   };
+  const joined = { trustsLog: true, servers: [], find: () => found };
   const errors: string[] = [];
   const logger = {
     ...silentLogger,
@@ -37,14 +35,10 @@ function observer(
       errors.push(message);
     },
   };
-  const peering = new ObserverPeering({
-    io: { clock, secrets: new NodeSecrets(), checksums: new NodeChecksums(), logger },
-    storage: { identity: { clusterId: id } },
-    snapshotter: { precedence: { makeRoom: () => true, setTransferring: () => {} } },
-    membership: () => membership,
-    role,
-  } as never);
   const replica = {
+    clock,
+    state: { membership },
+    start: () => {},
     hasDiskBacklog: false,
     timer: { start: () => () => {} },
     reportTouches: () => {},
@@ -55,12 +49,27 @@ function observer(
     },
   };
   const core = { size: 2, anchor: { slot: 0 } };
-  const gossip = { driver: { gossip: core }, membersChanged: () => {} } as unknown as GossipAgent;
-  peering.start(replica as unknown as Replica, { timeouts } as never, gossip);
+  const peering = new ObserverPeering({
+    core: {
+      replica,
+      links: new Scope(),
+      onApplied: () => {},
+      onMembership: () => {},
+      snapshotter: { precedence: { makeRoom: () => true, setTransferring: () => {} } },
+      options: {
+        config: { timeouts, enforceAuthSchemes: [], gossip: null },
+        io: { clock, secrets: new NodeSecrets(), checksums: new NodeChecksums(), logger },
+        storage: { identity: { clusterId: id } },
+      },
+    },
+    endpoint,
+    joined,
+  } as never);
+  Object.assign(peering, { gossip: { driver: { gossip: core }, membersChanged: () => {} } });
   const deliver = (): void => {
     const after = { slot: core.anchor.slot++, hash: id };
     const entry = { slot: core.anchor.slot, round: 1, replica: 1, kind: 0, body: id, hash: id };
-    peering.gossipReader.onDeliveries([entry], after);
+    peering.deliver([entry], after);
   };
   return { peering, replica, deliver, clock, network, errors };
 }

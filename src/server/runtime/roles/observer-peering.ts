@@ -3,19 +3,21 @@ import { sameBytes } from '../../../common/base/bytes.ts';
 import { addressText } from '../../../common/base/format.ts';
 import type { Peer } from '../../../common/io/network.ts';
 import { startTask } from '../../../common/io/scheduler.ts';
+import { randomFraction } from '../../../common/io/secrets.ts';
 import { isVoter } from '../../../common/protocol/ensemble-text.ts';
 import { NO_SERVER, serverOfTag } from '../../../common/protocol/server-id.ts';
 import { isRoot } from '../../../core/gossip/member.ts';
 import { pointsAtLog } from '../../cluster/admission/addresses.ts';
 import { probeAt } from '../../cluster/admission/probe.ts';
-import type { FoundEnsemble } from '../../cluster/bootstrap/joining.ts';
 import { serveFetches } from '../../cluster/catch-up/fetch-server.ts';
 import { fetchSource } from '../../cluster/catch-up/fetch-source.ts';
 import { Fetcher } from '../../cluster/catch-up/fetcher.ts';
+import type { LogPinClient } from '../../cluster/catch-up/log-pin-client.ts';
 import { serveLogPins } from '../../cluster/catch-up/log-pin-server.ts';
 import { CatchUpReceiver } from '../../cluster/catch-up/receiver.ts';
-import type { GossipAgent, GossipReader } from '../../cluster/gossip/agent.ts';
+import type { GossipAgent } from '../../cluster/gossip/agent.ts';
 import type { DeliveredEntry } from '../../cluster/gossip/entries.ts';
+import { type GossipRole, observerEndpoint } from '../../cluster/gossip/meta.ts';
 import type { VoterDisks } from '../../cluster/leadership/candidacy.ts';
 import { lastWriteAfter } from '../../cluster/lineage/later-writes.ts';
 import { isOfEnsemble } from '../../cluster/lineage/summary.ts';
@@ -26,13 +28,14 @@ import { NOT_A_MEMBER, refuseForeign } from '../../cluster/transport/listener.ts
 import { originOf } from '../../cluster/transport/origin.ts';
 import type { PeerAddress } from '../../cluster/transport/peers.ts';
 import { peerAddresses } from '../../cluster/voters.ts';
-import type { ServerConfig } from '../../config/server-config.ts';
 import type { Condition } from '../../health/service-state.ts';
 import type { Replica } from '../../replica/replica.ts';
-import { randomFraction } from '../instance/context.ts';
-import { refusedByPeers } from './join-refusals.ts';
-import type { Peering, PeeringOptions } from '../instance/peering.ts';
-import type { ReplicatedRole } from './replicated.ts';
+import type { Endpoint } from '../endpoint/endpoint.ts';
+import { refusedByPeers } from '../endpoint/join-refusals.ts';
+import { type LogSharing, shareLog } from '../instance/log-sharing.ts';
+import type { Peering, Restarts } from '../instance/peering.ts';
+import type { ReplicaCore } from '../instance/replica-core.ts';
+import type { JoinedEnsemble } from './joined-ensemble.ts';
 import { SlownessMonitor } from './slowness.ts';
 
 /** How long an observer that must catch up waits for gossip to find other observers. */
@@ -44,26 +47,28 @@ const RECENT_SLOT_MS = 1_000;
 /** No preferred source: start with the first. */
 const ANY = NO_SERVER;
 
-export interface ObserverPeeringOptions extends PeeringOptions {
-  readonly role: ReplicatedRole & { findEnsemble(): Promise<FoundEnsemble>; trustLog(): void };
+interface ObserverPeeringOptions extends Restarts {
+  readonly core: ReplicaCore;
+  readonly endpoint: Endpoint;
+  readonly joined: JoinedEnsemble;
+  readonly logPin: LogPinClient;
 }
 
 /** A dynamic observer's connections: one upstream link to a member, and bulk transfers. */
 export class ObserverPeering implements Peering {
-  readonly peers: Upstream;
+  readonly endpoint: Endpoint;
+  readonly sharing: LogSharing;
   readonly startWaitState: null = null;
-  replica: Replica | null = null;
-  readonly gossipReader: GossipReader = {
-    onDeliveries: (entries, after) => this.deliver(entries, after),
-    onFetchFrom: ({ meta }) => this.fetch(serverOfTag(meta.serverId) ?? ANY),
-  };
+  /** The upstream voter checks this, and disconnects the observer otherwise. */
+  readonly reachesLeader = true;
   private readonly options: ObserverPeeringOptions;
+  private readonly replica: Replica;
+  private readonly gossip: GossipAgent | null;
+  private readonly peers: Upstream;
   private readonly target: CatchUpReceiver;
   private readonly fetcher: Fetcher;
   private readonly slowness: SlownessMonitor;
-  private gossip: GossipAgent | null = null;
-  private stops: (() => void)[] = [];
-  private startedAtMs = 0;
+  private readonly startedAtMs: number;
   /** The upstream voter's last decided slot, and when a tick first saw it. */
   private progress = { slot: 0, atMs: Number.NEGATIVE_INFINITY };
   private isDiscovering = false;
@@ -73,21 +78,28 @@ export class ObserverPeering implements Peering {
   private discovered: readonly PeerAddress[] = [];
 
   constructor(options: ObserverPeeringOptions) {
-    this.options = options;
-    const { io, storage, role } = options;
-    const { peerIo, identity, config } = role;
+    const { core, endpoint, joined } = options;
+    const { replica, links: scope } = core;
+    const { io, storage } = core.options;
+    const { peerIo, listener, serverId, identity, process } = endpoint;
     const { clock, secrets } = io;
     const peering = this;
-    const { clusterId } = storage.identity;
-    const hello = {
-      clusterId,
-      serverId: config.serverId,
-      identity,
-      line: '',
-      process: role.process,
-    };
+    const hello = { clusterId: storage.identity.clusterId, serverId, identity, line: '', process };
+    this.options = options;
+    this.endpoint = endpoint;
+    this.replica = replica;
+    this.startedAtMs = clock.monotonicMs();
     this.slowness = new SlownessMonitor(peerIo.nowMs);
-    this.target = new CatchUpReceiver(options, this, null);
+    this.sharing = shareLog(core, gossipRoleOf(endpoint, joined), {
+      lists: () => false,
+      onProtected: () => listener.reauthorize(),
+      reader: {
+        onDeliveries: (entries, after) => this.deliver(entries, after),
+        onFetchFrom: ({ meta }) => this.fetch(serverOfTag(meta.serverId) ?? ANY),
+      },
+    });
+    this.gossip = this.sharing.gossip;
+    this.target = new CatchUpReceiver({ ...options, storage, replica }, null);
     this.fetcher = new Fetcher({
       io: peerIo,
       clock,
@@ -95,10 +107,10 @@ export class ObserverPeering implements Peering {
       replica: {
         prefersSnapshot: options.prefersSnapshot,
         keepsUndoHistory: () => this.target.keepsUndoHistory,
-        ownSnapshots: options.snapshotter.precedence,
+        ownSnapshots: core.snapshotter.precedence,
       },
       quorum: null,
-      pin: role.logPin,
+      pin: options.logPin,
       peers: () => this.sources(),
       target: this.target,
       addresses: null,
@@ -111,6 +123,8 @@ export class ObserverPeering implements Peering {
     this.peers = new Upstream({
       io: peerIo,
       clock,
+      replica,
+      scope,
       hello,
       voters: () => this.members(true),
       random: (below) => Math.floor(randomFraction(secrets) * below),
@@ -127,6 +141,43 @@ export class ObserverPeering implements Peering {
       },
       onLost: () => this.rediscover(),
     });
+    this.start(core);
+  }
+
+  private start(core: ReplicaCore): void {
+    const { replica, snapshotter, links: scope } = core;
+    const { config, io, storage } = core.options;
+    const { clock } = io;
+    const { joined } = this.options;
+    const { listener } = this.endpoint;
+    const { guard } = this.sharing;
+    const { clusterId } = storage.identity;
+    listener.callerChecks = {
+      clusterId,
+      guard,
+      refuse: (hello) => refuseForeign(hello, clusterId),
+      refuseNonMember: (hello) => this.refuseNonMember(hello, clusterId),
+    };
+    // A dynamic observer has no admission, which would know anchors and the volume's addresses.
+    const source = fetchSource(
+      { config, storage, replica, snapshotter, guard },
+      { anchorUpTo: () => null, isForeignTo: () => false },
+    );
+    serveFetches(listener, source, io.logger);
+    scope.add(serveLogPins(listener, source));
+    scope.own(this.fetcher);
+    replica.start({ port: this.peers });
+    core.onMembership(() => {
+      this.discovered = [];
+      this.reviewTrust();
+    });
+    this.reviewTrust();
+    if (!joined.trustsLog && joined.servers.length === 0) this.rediscover();
+    this.peers.seek();
+    const { heartbeatMs } = config.timeouts;
+    scope.add(replica.timer.start((stalledMs, ticks) => this.tick(stalledMs, ticks)));
+    scope.add(startTask(clock, 'sessionReports', () => replica.reportTouches(), heartbeatMs));
+    scope.add(startTask(clock, 'helloTimeouts', () => listener.sweep()));
   }
 
   /** True if gossip has peers that can deliver the log, and the replica has all it delivered. */
@@ -152,7 +203,7 @@ export class ObserverPeering implements Peering {
   }
 
   get isBackedOff(): boolean {
-    return this.options.role.peerIo.timeouts.isBackedOff;
+    return this.endpoint.peerIo.timeouts.isBackedOff;
   }
 
   get slowConditions(): Condition[] {
@@ -160,94 +211,42 @@ export class ObserverPeering implements Peering {
   }
 
   get refusalConditions(): Condition[] {
-    return refusedByPeers(this.options.role.peerIo, this.replica);
+    return refusedByPeers(this.endpoint.peerIo, this.replica);
   }
 
   get voterDisks(): VoterDisks {
     return {
       isQuorumFull: this.peers.isQuorumFull,
-      hasHealthyQuorum: this.options.io.clock.monotonicMs() - this.progress.atMs < RECENT_SLOT_MS,
+      hasHealthyQuorum: this.replica.clock.monotonicMs() - this.progress.atMs < RECENT_SLOT_MS,
       successorWithSpace: null,
     };
   }
 
-  /** The upstream voter checks this, and disconnects the observer otherwise. */
-  get reachesLeader(): boolean {
-    return true;
-  }
-
-  start(replica: Replica, config: ServerConfig, gossip: GossipAgent | null): void {
-    const { clock } = this.options.io;
-    this.replica = replica;
-    this.startedAtMs = clock.monotonicMs();
-    this.gossip = gossip;
-    const { role, storage, io, guard } = this.options;
-    const { listener } = role;
-    const { clusterId } = storage.identity;
-    listener.callerChecks = {
-      clusterId,
-      guard,
-      refuse: (hello) => refuseForeign(hello, clusterId),
-      refuseNonMember: (hello) => this.refuseNonMember(hello),
-    };
-    // A dynamic observer has no admission, which would know anchors and the volume's addresses.
-    const source = fetchSource(replica, this.options, {
-      anchorUpTo: () => null,
-      isForeignTo: () => false,
-    });
-    serveFetches(listener, source, io.logger);
-    this.reviewTrust();
-    if (!role.trustsLog && role.servers.length === 0) this.rediscover();
-    this.peers.start(replica);
-    const { heartbeatMs } = config.timeouts;
-    this.stops = [
-      serveLogPins(listener, source),
-      replica.timer.start((stalledMs, ticks) => this.tick(replica, stalledMs, ticks)),
-      startTask(clock, 'sessionReports', () => replica.reportTouches(), heartbeatMs),
-      startTask(clock, 'helloTimeouts', () => listener.sweep()),
-    ];
-  }
-
   /** A dynamic observer is connected to one member only, so it looks for the caller's process. */
-  private async refuseNonMember({ serverId, process }: Hello): Promise<string | null> {
-    const { role, storage } = this.options;
+  private async refuseNonMember(
+    { serverId, process }: Hello,
+    clusterId: Uint8Array,
+  ): Promise<string | null> {
     const addresses = this.others().find((one) => one.serverId === serverId)?.addresses ?? [];
-    const replies = await probeAt(role.peerPoll, serverId, addresses);
+    const replies = await probeAt(this.endpoint.peerPoll, serverId, addresses);
     const isThere = replies.some(
       (reply) =>
-        isOfEnsemble(reply, storage.identity.clusterId) &&
+        isOfEnsemble(reply, clusterId) &&
         process !== undefined &&
         sameBytes(reply.process, process),
     );
     return isThere ? null : NOT_A_MEMBER;
   }
 
-  private tick(replica: Replica, stalledMs: number, ticks: number): void {
+  private tick(stalledMs: number, ticks: number): void {
     const slot = this.leaderDecidedSlot;
-    if (slot > this.progress.slot)
-      this.progress = { slot, atMs: this.options.io.clock.monotonicMs() };
+    if (slot > this.progress.slot) this.progress = { slot, atMs: this.replica.clock.monotonicMs() };
     this.slowness.tick(ticks);
     this.peers.noteArrivals((id, frames) => {
       this.slowness.noteArriving(id, frames.arriving);
       if (frames.isReceivingLongFrame) this.gossip?.driver?.noteReceiving();
     });
-    replica.tick(stalledMs);
-  }
-
-  reauthorize(): void {
-    this.options.role.listener.reauthorize();
-  }
-
-  stop(): void {
-    for (const stop of this.stops) stop();
-    this.fetcher.stop();
-    this.peers.stop();
-    this.replica = null;
-  }
-
-  membersChanged(): void {
-    this.discovered = [];
-    this.reviewTrust();
+    this.replica.tick(stalledMs);
   }
 
   /**
@@ -255,10 +254,10 @@ export class ObserverPeering implements Peering {
    * original. Until both agree, only the members that the join addresses have named are dialled.
    */
   private reviewTrust(): void {
-    const { role, membership } = this.options;
-    if (role.trustsLog || !pointsAtLog(role.servers, membership()?.members ?? [], role.serverId))
-      return;
-    role.trustLog();
+    const { joined } = this.options;
+    const logged = this.replica.state.membership?.members ?? [];
+    if (joined.trustsLog || !pointsAtLog(joined.servers, logged, this.endpoint.serverId)) return;
+    joined.trustLog();
     this.gossip?.membersChanged();
   }
 
@@ -272,15 +271,14 @@ export class ObserverPeering implements Peering {
    * find them; this is called repeatedly while entries are missing.
    */
   private fetch(from: number): void {
-    const { clock } = this.options.io;
-    const isEarly = clock.monotonicMs() - this.startedAtMs < FIND_MS_MAX;
-    if (this.gossip !== null && isEarly && !this.hasTree) return;
+    const isEarly = this.replica.clock.monotonicMs() - this.startedAtMs < FIND_MS_MAX;
+    if (this.hasEnded || (this.gossip !== null && isEarly && !this.hasTree)) return;
     this.fetcher.start(this.neighbours().length > 0 ? ANY : from);
   }
 
   /** The sender of a snapshot may be an observer that the next random choice leaves out. */
   private sources(): readonly PeerAddress[] {
-    const pinningPeer = this.options.role.logPin.preferredPeer;
+    const pinningPeer = this.options.logPin.preferredPeer;
     const others = [...this.neighbours(), ...this.members(false)];
     if (pinningPeer === null) return others;
     return [pinningPeer, ...others.filter(({ serverId }) => serverId !== pinningPeer.serverId)];
@@ -289,7 +287,7 @@ export class ObserverPeering implements Peering {
   /** Some observers that serve transfers and have applied more than this one. */
   private neighbours(): readonly PeerAddress[] {
     const { target, options } = this;
-    const { secrets } = options.io;
+    const { secrets } = options.core.options.io;
     const rows = this.gossip?.driver?.members() ?? [];
     const candidates = rows.flatMap(({ id, status, meta }): PeerAddress[] => {
       const address = parseAddress(meta?.bulkAddress ?? '');
@@ -301,16 +299,22 @@ export class ObserverPeering implements Peering {
     return [...candidates.slice(first), ...candidates.slice(0, first)].slice(0, NEIGHBOURS_MAX);
   }
 
+  /** Gossip still runs while it announces the departure. */
+  private get hasEnded(): boolean {
+    return this.options.core.links.isEnded;
+  }
+
   private deliver(entries: readonly DeliveredEntry[], after: Anchor): void {
     const hash = entries[entries.length - 1]?.hash;
     // The broadcast tree has no flow control here. The voter has, and fills the gap later.
-    if (hash !== undefined && this.replica?.hasDiskBacklog !== true)
+    if (hash !== undefined && !this.replica.hasDiskBacklog && !this.hasEnded)
       this.target.learn(after, entries, hash);
   }
 
   private members(votersOnly: boolean): readonly PeerAddress[] {
-    const { role, membership } = this.options;
-    const servers = (role.trustsLog ? membership()?.members : undefined) ?? role.config.servers;
+    const { joined } = this.options;
+    const servers =
+      (joined.trustsLog ? this.replica.state.membership?.members : undefined) ?? joined.servers;
     const chosen = votersOnly ? servers.filter(isVoter) : servers;
     // The server at a join address may have been removed long ago, and know no current member.
     return byId([...this.discovered, ...peerAddresses(chosen, null)]);
@@ -320,8 +324,8 @@ export class ObserverPeering implements Peering {
   private rediscover(): void {
     if (this.isDiscovering) return;
     this.isDiscovering = true;
-    const { role, storage, io } = this.options;
-    void role.findEnsemble().then(({ servers, clusterId }) => {
+    const { storage, io } = this.options.core.options;
+    void this.options.joined.find(this.endpoint.peerPoll).then(({ servers, clusterId }) => {
       this.isDiscovering = false;
       if (!sameBytes(clusterId, storage.identity.clusterId)) {
         const message = 'cluster id mismatch: the join addresses belong to another ensemble';
@@ -335,6 +339,25 @@ export class ObserverPeering implements Peering {
       this.gossip?.membersChanged();
     });
   }
+}
+
+function gossipRoleOf({ serverId, listener }: Endpoint, joined: JoinedEnsemble): GossipRole {
+  // Where other observers fetch the log and snapshots. It stays open if gossip restarts.
+  const openFetchPort = async (host: string | undefined): Promise<number> => {
+    if (listener.port === 0) await listener.open(host, 0);
+    return listener.port;
+  };
+  return {
+    serverId,
+    isDynamic: true,
+    get servers() {
+      return joined.servers;
+    },
+    get trustsLog() {
+      return joined.trustsLog;
+    },
+    gossipEndpoint: (gossip, findHost) => observerEndpoint(gossip, findHost, openFetchPort),
+  };
 }
 
 /** Each server once, with all its addresses. */

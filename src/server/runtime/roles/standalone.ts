@@ -1,117 +1,130 @@
 import { sleep } from '../../../common/io/clock.ts';
 import { SCHEDULE } from '../../../common/io/schedule.ts';
 import { startTask } from '../../../common/io/scheduler.ts';
-import type { Configuration } from '../../../core/paxos/configuration.ts';
-import { configuredEndpoint, type GossipEndpoint } from '../../cluster/gossip/meta.ts';
-import type { LineageDriver } from '../../cluster/lineage/driver.ts';
-import { STANDALONE_CONFIGURATION, STANDALONE_SERVER_ID } from '../../cluster/voters.ts';
-import type { EnsembleConfig, GossipConfig } from '../../config/server-config.ts';
-import type { Recovered } from '../../datadir/recover.ts';
-import { HEALTHY } from '../../health/service-state.ts';
+import { printServerLine } from '../../../common/protocol/server-line.ts';
+import { quorumAddresses } from '../../cluster/admission/addresses.ts';
+import { configuredEndpoint, type GossipRole } from '../../cluster/gossip/meta.ts';
+import { readAncestors } from '../../cluster/lineage/ancestors-file.ts';
+import { LineageDriver } from '../../cluster/lineage/driver.ts';
+import { Purpose } from '../../cluster/transport/hello.ts';
+import { STANDALONE_CONFIGURATION, STANDALONE_SERVER_ID, soleVoter } from '../../cluster/voters.ts';
+import type { ServerConfig } from '../../config/server-config.ts';
+import { lineageDirectory } from '../../datadir/set-aside.ts';
+import { NO_PEERS } from '../../replica/peer-port.ts';
 import { EventLoopTurn } from '../../replica/turn.ts';
-import type { Platform } from '../io.ts';
-import type { Availability } from '../instance/availability.ts';
-import type { InstanceParts, Preparing, ServerRole } from './role.ts';
-import type { StandalonePort } from './standalone-port.ts';
+import type { ServerIdentity } from '../disk/data-directory.ts';
+import { createEndpoint } from '../endpoint/endpoint.ts';
+import { shareLog } from '../instance/log-sharing.ts';
+import type { Io } from '../io.ts';
+import { restoreStandalone, seedStandalone } from '../seed/bootstrap.ts';
+import type { Lifetime, Outcome } from '../startup/lifetime.ts';
+import { lostDataError } from '../startup/plan.ts';
 
-type StandaloneIo = Pick<Platform, 'clock' | 'secrets'>;
+const SHRINKING =
+  'standalone configuration with the data of an ensemble: starting as a member until the voters agree to shrink to one';
 
-const CHECK_INTERVAL_MS = SCHEDULE.rivalCheck.periodMs;
-
-/** A server without peers: its own disk is the quorum. */
-export class StandaloneRole implements ServerRole {
-  readonly config: null = null;
-  readonly serverId: number = STANDALONE_SERVER_ID;
-  readonly servers: EnsembleConfig['servers'] = [];
-  readonly isReplicated = false;
-  readonly isDynamic = false;
-  readonly hasPeers = false;
-  readonly trustsLog = false;
-  readonly initialConfiguration: Configuration = STANDALONE_CONFIGURATION;
-  readonly local: null = null;
-  readonly lineage: LineageDriver | null;
-  private readonly io: StandaloneIo;
-  private readonly port: StandalonePort | null;
-
-  constructor(io: StandaloneIo, port: StandalonePort | null) {
-    this.io = io;
-    this.port = port;
-    this.lineage = port?.lineage ?? null;
+/** Runs a server without peers: its own disk is the quorum. `anyIo` may listen on any address. */
+export async function runStandalone(life: Lifetime, anyIo: Io): Promise<Outcome> {
+  const { config, io, process, gate, source } = life;
+  await life.openSourceAndPorts();
+  const lost = lostDataError(config.dataDir, source, life.found);
+  if (gate !== null && (source.kind === 'empty' || lost !== undefined)) {
+    life.enter('bootstrapping');
+    if (await restoreStandalone(config, io, gate, lost)) return { next: config };
   }
+  // Like a member, it listens wherever its server line says.
+  const lineage = await openSuccessorPort(
+    life,
+    config.peersOnLoopback ? { ...anyIo, disk: io.disk } : io,
+  );
+  process.lineage.attach(lineage, io);
+  if (life.offer !== null) await seedStandalone(config, io, life.offer, gate);
+  await life.finishSeed();
+  const gossipRole = standaloneGossipRole(config);
+  const gossips = gossipRole !== null && io.datagrams !== undefined;
+  // A caller at a successor's port can pose as its ancestor.
+  life.warnIfUnencrypted(lineage !== null || (gossips && !config.peersOnLoopback));
 
-  replicaId(): Uint8Array {
-    return this.io.secrets.randomBytes(16);
+  const self: ServerIdentity = {
+    kind: 'standalone',
+    serverId: STANDALONE_SERVER_ID,
+    replicaId: io.secrets.randomBytes(16),
+    configuration: STANDALONE_CONFIGURATION,
+  };
+  const { plan, storage, recovered } = await life.recover(self, null);
+  if (plan.kind === 'shrink') {
+    io.logger.warn({ server: plan.ensemble.serverId }, SHRINKING);
+    return { next: { ...config, ensemble: plan.ensemble, peersOnLoopback: false } };
   }
+  lineage?.belongsTo(storage.identity.clusterId, recovered.state);
+  while (lineage?.isLooking) await sleep(io.clock, SCHEDULE.rivalCheck.periodMs);
+  await life.prepareToServe(storage);
 
-  turn(): EventLoopTurn {
-    return new EventLoopTurn(this.io.clock);
+  const turn = new EventLoopTurn(io.clock);
+  const core = life.createReplica(null, { self, storage, recovered, turn, isIncomplete: false });
+  const { replica } = core;
+  const sharing = shareLog(core, gossipRole, {
+    lists: () => false,
+    onProtected: () => {},
+    reader: null,
+  });
+  replica.start({ port: NO_PEERS });
+  await life.serve(core, { ...sharing, peering: null, member: null, lineage });
+  const { startOver } = life.restarts;
+  lineage?.attach({ replica, storage, peering: null, startOver }, core.timers);
+  return { carry: () => null };
+}
+
+/** No server line gives it an address, so it gossips only with an explicit one. */
+export function standaloneGossipRole({ gossip }: ServerConfig): GossipRole | null {
+  if (gossip === null || gossip.port <= 0 || gossip.address === null) return null;
+  const alone = { servers: [], isDynamic: false, trustsLog: false };
+  return { ...alone, serverId: STANDALONE_SERVER_ID, gossipEndpoint: configuredEndpoint };
+}
+
+/**
+ * Lets old servers find a standalone successor at the quorum port of its only server line. The port
+ * answers nothing but the question about lineage. Null without such a line, or without an ancestor.
+ */
+async function openSuccessorPort(
+  { config, scope, process }: Lifetime,
+  io: Io,
+): Promise<LineageDriver | null> {
+  const own = config.standaloneLine;
+  if (own === undefined || (await readAncestors(io, config.dataDir)).length === 0) return null;
+  const { id: serverId } = own;
+  const servers = [own];
+  const endpoint = createEndpoint(io, scope, {
+    serverId,
+    identity: io.secrets.randomBytes(16),
+    timeouts: config.timeouts,
+    servers: () => servers,
+  });
+  const { listener } = endpoint;
+  const initialConfiguration = soleVoter(serverId);
+  const self = {
+    ...endpoint,
+    line: printServerLine(own),
+    servers,
+    initialConfiguration,
+    obstacle: null,
+  };
+  const directory = lineageDirectory(io, config);
+  const lineage = new LineageDriver(self, io, directory, process.lineage.joinSettings, scope);
+  await lineage.load();
+  listener.serve(Purpose.messages, (hello) => {
+    lineage.noteForeign(hello);
+    return 'this server runs in standalone mode';
+  });
+  const sockets = quorumAddresses(own).map((one) => ({ ...one, backlog: undefined }));
+  // A standalone server can serve without this port, so a failure must not stop it.
+  const [error] = await listener.listenOn(sockets);
+  if (error !== undefined) {
+    const message =
+      'cannot listen on the quorum port, so old servers cannot find this one; retrying';
+    io.logger.warn({ reason: String(error) }, message);
   }
-
-  discoverClusterId(): Promise<null> {
-    return Promise.resolve(null);
-  }
-
-  withConfiguration(recovered: Recovered): Recovered {
-    return recovered;
-  }
-
-  async prepare({ storage, recovered }: Preparing): Promise<Recovered> {
-    this.lineage?.belongsTo(storage.identity.clusterId, recovered.state);
-    while (this.lineage?.isLooking) await sleep(this.io.clock, CHECK_INTERVAL_MS);
-    return recovered;
-  }
-
-  needsCatchUp(): boolean {
-    return false;
-  }
-
-  conversionCommand(): null {
-    return null;
-  }
-
-  serveBootstrap(): void {}
-
-  carry(): null {
-    return null;
-  }
-
-  /** No server line gives it an address, so gossip needs an explicit one. */
-  canGossip({ port, address }: GossipConfig): boolean {
-    return port > 0 && address !== null;
-  }
-
-  gossipEndpoint(gossip: GossipConfig, findHost: () => Promise<string>): Promise<GossipEndpoint> {
-    return configuredEndpoint(gossip, findHost);
-  }
-
-  createPeering(): null {
-    return null;
-  }
-
-  /** Clients have no other server to fail over to, so only a rival ensemble disconnects them. */
-  createAvailability({ replica }: InstanceParts): Availability {
-    const { io, lineage } = this;
-    let stopChecking = (): void => {};
-    return {
-      mode: 'standalone',
-      isolation: null,
-      get facts() {
-        return { ...HEALTHY, hasLeader: replica.hasLeader };
-      },
-      start: (drop) => {
-        if (lineage === null) return;
-        let wasRefusing = false;
-        stopChecking = startTask(io.clock, 'rivalCheck', () => {
-          // Only once, or the connection of `quoll resolve` would be closed too.
-          if (lineage.refusesClients && !wasRefusing) drop('all');
-          wasRefusing = lineage.refusesClients;
-        });
-      },
-      stop: () => stopChecking(),
-    };
-  }
-
-  async close(): Promise<void> {
-    await this.port?.close();
-  }
+  scope.add(startTask(io.clock, 'quorumPortRetry', () => void listener.listenOn(sockets)));
+  lineage.start();
+  return lineage;
 }

@@ -1,5 +1,4 @@
 import { Writer } from '../../../common/base/writer.ts';
-import { unlessAborted } from '../../../common/io/abort.ts';
 import {
   type Configuration,
   encodeConfiguration,
@@ -7,14 +6,16 @@ import {
 } from '../../../core/paxos/configuration.ts';
 import type { State } from '../../../core/state/state.ts';
 import type { BootstrapGate } from '../../archive/bootstrap-gate.ts';
-import { ReplacedError } from '../../cluster/bootstrap/ensemble-bootstrap.ts';
+import {
+  type BootstrapDecision,
+  ReplacedError,
+} from '../../cluster/bootstrap/ensemble-bootstrap.ts';
 import { epochAfter, type Seed, SPENT } from '../../cluster/bootstrap/seeds.ts';
 import type { ReportedEnsemble } from '../../cluster/bootstrap/summary.ts';
+import type { PeerEndpoint } from '../../cluster/transport/listener.ts';
 import type { ServerConfig } from '../../config/server-config.ts';
 import { discardSeed, seedOwnDirectory, writeSeed } from '../../datadir/seed.ts';
 import type { Platform, TestSettings } from '../io.ts';
-import type { MemberRole } from '../roles/member.ts';
-import type { ServerRole } from '../roles/role.ts';
 import type { TakeOverCancelWindow } from './cancel.ts';
 import { createHistory, type HistoryOrigin } from './create-history.ts';
 import type { TakeOverSnapshotStager } from './stage.ts';
@@ -37,6 +38,18 @@ export interface Offer {
   readonly window?: TakeOverCancelWindow;
 }
 
+/** What a seed needs of `MemberBootstrap`, which describes these members. */
+export interface SeedNegotiator {
+  readonly self: Pick<PeerEndpoint, 'serverId' | 'identity'> & {
+    readonly initialConfiguration: Configuration;
+  };
+  readonly gate: BootstrapGate | null;
+  seed: Seed | undefined;
+  negotiate(commit: (() => Promise<void>) | null, isFormatted: boolean): Promise<BootstrapDecision>;
+  genesisBody(clusterId: Uint8Array, decision: BootstrapDecision & { kind: 'create' }): Uint8Array;
+  offerHandoff(handoff: Uint8Array): void;
+}
+
 /**
  * Turns an offer into the start of an ensemble's history. The voter with the newest seed writes a
  * snapshot that includes the membership; the others complete their staged one, or fetch it.
@@ -44,20 +57,19 @@ export interface Offer {
 export async function seedMember(
   config: ServerConfig,
   io: SeedIo,
-  role: MemberRole,
+  member: SeedNegotiator,
   offer: Offer,
 ): Promise<void> {
   if (offer.seed.kind !== 'spent' || offer.stage !== undefined) {
-    await bootstrapMember(config, io, role, offer);
+    await bootstrapMember(config, io, member, offer);
   }
-  role.seed = SPENT;
+  member.seed = SPENT;
 }
 
 /** Turns an offer into the start of a standalone server's history. */
 export async function seedStandalone(
   config: ServerConfig,
   io: SeedIo,
-  role: ServerRole,
   offer: Offer,
   gate: BootstrapGate | null,
 ): Promise<void> {
@@ -73,7 +85,11 @@ export async function seedStandalone(
     }
     epoch = claimed;
   }
-  const creator = { replicaId: role.replicaId(), firstZxid: epoch * EPOCH, genesis: null };
+  const creator = {
+    replicaId: io.secrets.randomBytes(16),
+    firstZxid: epoch * EPOCH,
+    genesis: null,
+  };
   const { staged } = await createHistory(io, config, origin, creator);
   if (staged !== null) offer.state = staged.state;
 }
@@ -102,7 +118,7 @@ export async function restoreStandalone(
 async function bootstrapMember(
   config: ServerConfig,
   io: SeedIo,
-  role: MemberRole,
+  member: SeedNegotiator,
   offer: Offer,
 ): Promise<void> {
   const { seed, state, stage } = offer;
@@ -110,39 +126,39 @@ async function bootstrapMember(
   const zxid = `0x${seed.zxid.toString(16)}`;
   logger.info({ source: seed.kind, zxid }, 'waiting for all voters to compare their data');
   const mustCount =
-    seed.kind === 'import' && hasOtherVoters(role.initialConfiguration, role.serverId);
-  role.seed = mustCount ? { ...seed, counts: await countStoredTree(io, config) } : seed;
-  const result = await negotiate(io, role, offer);
+    seed.kind === 'import' &&
+    hasOtherVoters(member.self.initialConfiguration, member.self.serverId);
+  member.seed = mustCount ? { ...seed, counts: await countStoredTree(io, config) } : seed;
+  const result = await negotiate(io, member, offer);
   if (result.kind === 'enter') {
     logger.info({ peer: result.from }, 'joining the ensemble created from the data of a peer');
     offer.state =
-      stage === undefined ? null : await adopt(config, io, role, stage, result.ensemble);
+      stage === undefined ? null : await adopt(config, io, member, stage, result.ensemble);
     if (state === null && stage === undefined) await discardSeed(disk, config.dataDir);
     else if (offer.state === null) await writeSeed(disk, config.dataDir, SPENT);
     return;
   }
   logger.info({ zxid }, 'creating the ensemble from the data of this server');
-  const firstZxid = Math.max(role.gate?.permit?.epoch ?? 0, epochAfter(result.seeds)) * EPOCH;
+  const firstZxid = Math.max(member.gate?.permit?.epoch ?? 0, epochAfter(result.seeds)) * EPOCH;
   const { staged } = await createHistory(io, config, originOf(offer, result.seeds), {
-    replicaId: role.identity,
+    replicaId: member.self.identity,
     firstZxid,
-    genesis: { serverId: role.serverId, bodyFor: (id) => role.genesisBody(id, result) },
+    genesis: { serverId: member.self.serverId, bodyFor: (id) => member.genesisBody(id, result) },
   });
   if (staged === null) return;
-  role.offerHandoff(staged.handoff);
+  member.offerHandoff(staged.handoff);
   offer.state = staged.state;
 }
 
 async function negotiate(
   io: SeedIo,
-  role: MemberRole,
+  member: SeedNegotiator,
   offer: Offer,
-): ReturnType<MemberRole['negotiate']> {
+): Promise<BootstrapDecision> {
   const { window } = offer;
   const commit = window?.isOpen === true ? () => window.close() : null;
   try {
-    const negotiated = role.negotiate(commit, false);
-    return await whileCurrent(io, offer, unlessAborted(negotiated, io.stopped));
+    return await whileCurrent(io, offer, member.negotiate(commit, false));
   } catch (error) {
     // The peers have an ensemble without this server's data, and it may serve.
     if (error instanceof ReplacedError) await window?.close();
@@ -154,7 +170,7 @@ async function negotiate(
 async function adopt(
   config: ServerConfig,
   io: SeedIo,
-  role: MemberRole,
+  member: SeedNegotiator,
   stage: TakeOverSnapshotStager,
   { clusterId, configuration, handoff }: ReportedEnsemble,
 ): Promise<State | null> {
@@ -164,12 +180,12 @@ async function adopt(
   };
   if (handoff == null) return refuse('the peer has no preloaded transactions');
   // Until its first vote, a server takes the voters of slot 1 from its own server lines.
-  if (!sameConfiguration(configuration, role.initialConfiguration))
+  if (!sameConfiguration(configuration, member.self.initialConfiguration))
     return refuse('the voters differ from the server lines');
   const staged = await stage.adopt(handoff);
   if (typeof staged === 'string') return refuse(staged);
-  await seedOwnDirectory(io, config, { clusterId, replicaId: role.identity }, staged);
-  role.offerHandoff(handoff);
+  await seedOwnDirectory(io, config, { clusterId, replicaId: member.self.identity }, staged);
+  member.offerHandoff(handoff);
   return staged.state;
 }
 

@@ -1,8 +1,8 @@
+import type { TreeCounts } from '../../cluster/bootstrap/seeds.ts';
 import { type Directories, type OfflineIo, replayAll, withStorage } from '../../datadir/offline.ts';
+import { countTree } from '../../datadir/zookeeper/count-trail.ts';
 import type { Platform } from '../io.ts';
 import { PreviousTree } from '../previous-tree.ts';
-import type { TreeCounts } from '../../cluster/bootstrap/seeds.ts';
-import { countTree } from '../../datadir/zookeeper/count-trail.ts';
 
 /** Loads an import to count it, and frees its memory for the tree that the server will serve. */
 export async function countStoredTree(

@@ -13,13 +13,13 @@ import type { Publication } from '../../cluster/reconfig/published-address.ts';
 export interface Carried {
   /** Peers have verified this id, and would take another for a duplicate's while a link lingers. */
   readonly process: Uint8Array;
-  /** See `StartWait`. */
-  readonly waitedMs: number;
   readonly polls: PollMemory;
   /** A dynamic observer has them from its join addresses, which may be down by now. */
-  readonly servers: readonly NamedServer[];
+  readonly servers?: readonly NamedServer[];
   /** Absent on a dynamic observer. */
   readonly member?: {
+    /** See `StartWait`. */
+    readonly waitedMs: number;
     readonly lineage: LineageMemory;
     readonly placement: Placement;
     readonly publication: Publication;

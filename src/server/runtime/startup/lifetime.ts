@@ -1,163 +1,139 @@
+import { Scope } from '../../../common/io/scope.ts';
+import type { ProcessStatus } from '../../admin/process-status.ts';
 import { BootstrapGate } from '../../archive/bootstrap-gate.ts';
 import { SPENT } from '../../cluster/bootstrap/seeds.ts';
-import { usesGossip } from '../../cluster/gossip/meta.ts';
-import { PeerSecurity } from '../../cluster/security/peer-security.ts';
-import { RESTARTING, type StartOverRequest } from '../../cluster/start-over.ts';
-import type { ServerConfig } from '../../config/server-config.ts';
-import { finishRescueInPlace } from '../../datadir/rescue-in-place.ts';
-import { finishSeedStep } from '../../datadir/seed.ts';
-import { finishSettingAside, setAside, UNUSED } from '../../datadir/set-aside.ts';
+import type { LogPinClient } from '../../cluster/catch-up/log-pin-client.ts';
+import type { EnsembleConfig, ServerConfig } from '../../config/server-config.ts';
 import { DataDirGuardedDisk } from '../../storage/deleted-files/guarded-disk.ts';
 import { claimDirectory } from '../../storage/directory/identity.ts';
 import { pathsOf } from '../../storage/files.ts';
+import type { Storage } from '../../storage/storage.ts';
+import type { ClientListener } from '../client-listener.ts';
+import { DataDirectory, type RecoveredData, type ServerIdentity } from '../disk/data-directory.ts';
+import { withPeerSecurity } from '../endpoint/peer-io.ts';
+import type { Connected, Restarts } from '../instance/peering.ts';
+import { ReplicaCore, type ReplicaCoreOptions } from '../instance/replica-core.ts';
+import { type InstanceHost, ReplicaInstance } from '../instance/replica-instance.ts';
 import type { Io, RoleIo } from '../io.ts';
 import { loopbackOnly } from '../loopback-guard.ts';
 import type { LineageCommands } from '../operator/lineage-commands.ts';
-import { type RoleHost, RoleRunner } from '../role-runner.ts';
-import type { Carried } from './carried.ts';
-import { MemberRole } from '../roles/member.ts';
-import { ObserverRole } from '../roles/observer.ts';
-import { isOnLoopback } from '../endpoint/quorum-port.ts';
-import type { ServerRole } from '../roles/role.ts';
-import { StandaloneRole } from '../roles/standalone.ts';
-import { openStandalonePort } from '../roles/standalone-port.ts';
-import { type Offer, restoreStandalone, seedMember, seedStandalone } from '../seed/bootstrap.ts';
+import type { PreviousTree } from '../previous-tree.ts';
+import type { Offer } from '../seed/bootstrap.ts';
 import { TakeOverCancelWindow } from '../seed/cancel.ts';
 import { LateZooKeeperWriteDetector } from '../seed/late-writes.ts';
-import { fenceInstalledExport, fenceReplacedZooKeeper } from '../seed/refence.ts';
+import { fenceReplacedZooKeeper } from '../seed/refence.ts';
 import { completeTakeOver, takeOver } from '../seed/take-over.ts';
+import type { Carried } from './carried.ts';
 import { historyOf } from './history.ts';
 import { type DirectoryContents, inspectDirectory } from './inspect.ts';
 import {
   type DataSource,
-  lostDataError,
   noZooKeeperDataError,
-  planStart,
   type RolePlan,
+  type StartRefusal,
   takesOver,
 } from './plan.ts';
-import { planHistory } from './plan-history.ts';
+import { type HistoryPlan, planHistory } from './plan-history.ts';
 import { warnOfStrayData } from './stray-data.ts';
 
-const SHRINKING =
-  'standalone configuration with the data of an ensemble: starting as a member until the voters agree to shrink to one';
-const SETTING_ASIDE =
-  'this server has run standalone without any client: setting its files aside, and starting empty';
 const UNENCRYPTED =
   'peer traffic is not encrypted or authenticated: any host that reaches the peer ports can join; set gossip.keyFile, or require sslQuorum or quorum.auth';
 const FIRST_INSTALL = 'take-over: no ZooKeeper data found; starting with an empty directory';
 const NO_ZOOKEEPER_DATA = 'take-over: no ZooKeeper data found; waiting for a peer that has data';
 
-export interface ProcessParts extends RoleHost {
+/** What lasts as long as the process. */
+export interface ProcessParts extends InstanceHost {
+  readonly status: ProcessStatus;
+  readonly listener: ClientListener;
   readonly lineage: LineageCommands;
+  readonly logPin: LogPinClient;
+  readonly previousTree: PreviousTree;
   /** Opens the HTTP ports, unless they are open. */
   readonly openHttp: () => Promise<void>;
+  /** Shuts the process down gracefully, and ends it with this error. */
+  readonly closeWith: (error: Error) => void;
 }
 
-/** Inspects the data directory, plans the start, and carries it out until a replica runs. */
-export async function startRole(
-  config: ServerConfig,
-  io: Io,
-  process: ProcessParts,
-  carried: Carried | null = null,
-): Promise<RoleRunner> {
-  const found = await inspectDirectory(io, config);
-  const plan = planStart(config, found);
-  switch (plan.kind) {
-    case 'refuse':
-      throw plan.error;
-    case 'finish-rescue':
-      await finishRescueInPlace(io, config);
-      return startRole(config, io, process);
-    case 'finish-setting-aside':
-      await finishSettingAside(io.disk, config);
-      return startRole(config, io, process);
-    case 'finish-seed-step':
-      await finishSeedStep(io.disk, config.dataDir, plan.step);
-      return startRole(config, io, process);
-    case 'fence-export':
-      await fenceInstalledExport(config, io, process.listener, plan.zooKeeper);
-      return startRole(config, io, process);
-    case 'start': {
-      void process.lineage.setAsideWatch.refresh();
-      const start = new RoleStart(config, io, process, found, carried);
-      const result = await start.run(plan.role, plan.source);
-      if ('runner' in result) return result.runner;
-      await result.change?.();
-      return startRole(result.next, io, process);
-    }
-  }
+/** What a start has found and planned. */
+interface Beginning {
+  readonly found: DirectoryContents;
+  readonly role: RolePlan;
+  readonly source: DataSource;
+  /** Null unless the server has just installed a snapshot. */
+  readonly carried: Carried | null;
 }
 
-type Outcome =
-  | { readonly runner: RoleRunner }
-  | { readonly next: ServerConfig; readonly change?: StartOverRequest['change'] };
+/** A procedure ends with a replica that serves, or with the need for another start. */
+export type Outcome =
+  | { readonly carry: () => Carried | null }
+  | { readonly next: ServerConfig; readonly change?: () => Promise<unknown> };
 
-/** One attempt to start a role. Unless that succeeds, it releases everything that it has opened. */
-export class RoleStart {
-  private readonly config: ServerConfig;
-  private readonly io: RoleIo;
-  private readonly ioOnAnyAddress: Io;
-  private readonly process: ProcessParts;
+/**
+ * A server from one start until it shuts down, fails or starts over. It has the steps that the
+ * procedures in `roles/` share, in the order in which they take them.
+ */
+export class Lifetime {
+  readonly config: ServerConfig;
+  readonly io: RoleIo;
+  readonly process: ProcessParts;
+  readonly carried: Carried | null;
+  readonly source: DataSource;
+  /** Owns everything but storage and the replica, whose stops have a written order. */
+  readonly scope: Scope = new Scope();
+  /** What is needed only until the replica serves. */
+  readonly starting: Scope;
+  readonly directory: DataDirectory;
+  /** Null without an archive. */
+  readonly gate: BootstrapGate | null;
+  found: DirectoryContents;
+  /** The existing data from which a history begins, until the replica serves. */
+  offer: Offer | null = null;
+  /** Null until the procedure has connected its replica. */
+  instance: ReplicaInstance | null = null;
+  private readonly role: RolePlan;
   private readonly window: TakeOverCancelWindow;
-  private readonly gate: BootstrapGate | null;
-  private readonly carried: Carried | null;
-  private found: DirectoryContents;
-  private offer: Offer | null = null;
-  private role: ServerRole | null = null;
-  private runner: RoleRunner | null = null;
+  private lateWrites: LateZooKeeperWriteDetector | null = null;
 
-  constructor(
-    config: ServerConfig,
-    io: Io,
-    process: ProcessParts,
-    found: DirectoryContents,
-    carried: Carried | null,
-  ) {
-    this.carried = carried;
+  constructor(config: ServerConfig, io: Io, process: ProcessParts, beginning: Beginning) {
     this.config = config;
-    const disk = new DataDirGuardedDisk(io.disk, config.dataDir);
-    const peerIo = withPeerSecurity(config, config.peersOnLoopback ? loopbackOnly(io) : io);
-    this.io = { ...peerIo, disk };
-    this.ioOnAnyAddress = { ...io, disk };
     this.process = process;
-    this.found = found;
-    this.gate = BootstrapGate.of(config, io);
+    ({
+      found: this.found,
+      role: this.role,
+      source: this.source,
+      carried: this.carried,
+    } = beginning);
+    const peerIo = withPeerSecurity(
+      config,
+      config.peersOnLoopback ? loopbackOnly(io) : io,
+      this.scope,
+    );
+    this.io = { ...peerIo, disk: new DataDirGuardedDisk(io.disk, config.dataDir) };
+    this.directory = new DataDirectory(config, this.io);
     this.window = new TakeOverCancelWindow(io.disk, config.dataDir);
+    this.starting = this.scope.child();
+    const gate = BootstrapGate.of(config, io);
+    this.gate = gate && this.starting.own(gate);
+    this.starting.add(process.status.report(() => gate?.conditions ?? []));
   }
 
-  async run(plan: RolePlan, source: DataSource): Promise<Outcome> {
-    const { listener, openHttp, status } = this.process;
-    const stopReporting = status.report(() => this.gate?.conditions ?? []);
-    let outcome: Outcome | null = null;
-    try {
-      listener.holdsClients = plan.kind === 'standalone';
-      if (this.found.isCancellable) await this.window.resume();
-      this.offer = await this.openSource(plan, source);
-      // A failure is reported after recovery, so that a second server on the same directory and
-      // port fails on the directory lock.
-      await listener.listen();
-      // The containers of its peers may start only after this line.
-      if (plan.kind !== 'standalone') listener.announce();
-      await openHttp();
-      if (plan.kind === 'standalone' && (await this.restoreStandalone(source))) {
-        outcome = { next: this.config };
-        return outcome;
-      }
-      const role = await this.openRole(plan);
-      const lateWrites = await this.finishSeed(source);
-      outcome = await this.startReplica(plan, role, lateWrites);
-      return outcome;
-    } finally {
-      stopReporting();
-      this.gate?.stop();
-      if (outcome === null || 'next' in outcome) await this.release();
-    }
+  /** Takes over from ZooKeeper or finds a seed, if the plan says so, and opens the client ports. */
+  async openSourceAndPorts(): Promise<void> {
+    const { listener, openHttp } = this.process;
+    const isStandalone = this.role.kind === 'standalone';
+    listener.holdsClients = isStandalone;
+    if (this.found.isCancellable) await this.window.resume();
+    this.offer = await this.openSource();
+    // A failure is reported after recovery, so that a second server on the same directory and
+    // port fails on the directory lock.
+    await listener.listen();
+    // The containers of its peers may start only after this line.
+    if (!isStandalone) listener.announce();
+    await openHttp();
   }
 
-  /** The existing data from which a history begins; null if there is none. */
-  private async openSource(role: RolePlan, source: DataSource): Promise<Offer | null> {
-    const { config, io } = this;
+  private async openSource(): Promise<Offer | null> {
+    const { config, io, source } = this;
     const { disk, checksums, secrets } = io;
     const { dataDir } = config;
     // The process that wrote the marker may have failed before this fsync.
@@ -176,7 +152,7 @@ export class RoleStart {
       case 'spent-seed':
         return { seed: SPENT, state: null };
       case 'seed':
-        if (role.kind === 'member') {
+        if (this.role.kind === 'member') {
           await claimDirectory(disk, checksums, dataDir, secrets.randomBytes(16));
         }
         return { seed: source.seed, state: null };
@@ -185,145 +161,110 @@ export class RoleStart {
     }
   }
 
-  /** True if the directory now has the data of the archive. */
-  private async restoreStandalone(source: DataSource): Promise<boolean> {
-    const { config, io, gate, found } = this;
-    const lost = lostDataError(config.dataDir, source, found);
-    if (gate === null || (source.kind !== 'empty' && lost === undefined)) return false;
-    this.process.status.enter('bootstrapping');
-    return restoreStandalone(config, io, gate, lost);
-  }
-
-  /** Creates the role, which turns the offer into the first snapshot or discards it. */
-  private async openRole(plan: RolePlan): Promise<ServerRole> {
-    const { config, io, offer } = this;
-    const { joinSettings } = this.process.lineage;
-    const lasting = { logPin: this.process.logPin, carried: this.carried };
-    switch (plan.kind) {
-      case 'standalone': {
-        // Like a member, it listens wherever its server line says.
-        const port = await openStandalonePort(
-          config,
-          config.peersOnLoopback ? this.ioOnAnyAddress : io,
-          joinSettings,
-        );
-        this.role = new StandaloneRole(io, port);
-        this.process.lineage.attach(port?.lineage ?? null, io);
-        if (offer !== null) await seedStandalone(config, io, this.role, offer, this.gate);
-        return this.role;
-      }
-      case 'observer':
-        this.role = await ObserverRole.open(io, config, plan.addresses, this.found.joined, lasting);
-        return this.role;
-      case 'member': {
-        const member = await MemberRole.open(
-          io,
-          plan.ensemble,
-          config,
-          this.gate,
-          joinSettings,
-          lasting,
-        );
-        this.role = member;
-        member.reportTo(this.process.status);
-        this.process.lineage.attach(member.lineage, io);
-        // It has waited for its own name to resolve, which may be the client address too.
-        await this.process.listener.listen();
-        this.process.listener.announce();
-        if (offer !== null) await seedMember(config, io, member, offer);
-        return member;
-      }
-    }
-  }
-
   /** Completes a take-over. Throws if clients have written to ZooKeeper since. */
-  private async finishSeed({ kind }: DataSource): Promise<LateZooKeeperWriteDetector | null> {
+  async finishSeed(): Promise<void> {
     const { config, io, offer } = this;
-    if (offer === null) return null;
+    if (offer === null) return;
     await offer.stage?.discard();
-    if (kind !== 'spent-seed') this.found = await inspectDirectory(io, config);
+    if (this.source.kind !== 'spent-seed') this.found = await inspectDirectory(io, config);
     const { zooKeeper, zooKeeperEnd } = this.found;
     if (zooKeeper.fence === 'pending') await completeTakeOver(config, io);
-    return zooKeeperEnd === null
-      ? null
-      : LateZooKeeperWriteDetector.check(config, io, zooKeeperEnd);
+    if (zooKeeperEnd !== null)
+      this.lateWrites = await LateZooKeeperWriteDetector.check(config, io, zooKeeperEnd);
   }
 
-  /** Whether another machine could reach a peer port of this server. */
-  private exposesPeerPort({ kind }: RolePlan, role: ServerRole): boolean {
-    const { config, io } = this;
-    if (kind === 'member' && role.config !== null) return !isOnLoopback(role.config);
-    // A standalone successor has a quorum port too, at which a caller can pose as its ancestor.
-    if (role.lineage != null) return true;
-    const gossips = io.datagrams !== undefined && usesGossip(config, role);
-    return (gossips || role.isReplicated) && !config.peersOnLoopback;
+  /** `isExposed`: another machine could reach a peer port of this server. */
+  warnIfUnencrypted(isExposed: boolean): void {
+    if (isExposed && !this.config.authenticatesPeers) this.io.logger.warn({}, UNENCRYPTED);
   }
 
-  private async startReplica(
-    rolePlan: RolePlan,
-    role: ServerRole,
-    lateWrites: LateZooKeeperWriteDetector | null,
-  ): Promise<Outcome> {
-    const { config, io, process, found } = this;
-    const { status } = process;
-    if (!config.authenticatesPeers && this.exposesPeerPort(rolePlan, role))
-      io.logger.warn({}, UNENCRYPTED);
-    const runner = new RoleRunner({ ...config, ensemble: role.config }, io, role, process);
-    this.runner = runner;
-    if (!found.isFormatted) status.enter('bootstrapping');
-    const clusterId = found.isFormatted ? null : await role.discoverClusterId();
+  /** A server that has installed a snapshot reports that instead, until it runs again. */
+  enter(phase: 'bootstrapping' | 'recovering'): void {
+    if (this.carried === null) this.process.status.enter(phase);
+  }
+
+  /** Recovers the directory, and plans what follows. `clusterId` formats an empty one. */
+  async recover(
+    self: ServerIdentity,
+    clusterId: Uint8Array | null,
+  ): Promise<RecoveredData & { readonly plan: Exclude<HistoryPlan, StartRefusal> }> {
+    const { config, io, found, directory } = this;
     await this.window.close();
-    if (this.carried === null) status.enter('recovering');
-    await process.previousTree.release(io);
+    this.enter('recovering');
+    await this.process.previousTree.release(io);
     const written = this.offer?.state ?? undefined;
-    const { storage, recovered } = found.isFormatted
-      ? await runner.recoverWhenSpace(written)
-      : await runner.recover(clusterId, written);
+    const data = found.isFormatted
+      ? await directory.recoverWhenSpace(self, written)
+      : await directory.recover(self, clusterId, written);
     await warnOfStrayData(io, config);
-    const plan = planHistory(config, rolePlan, found, historyOf(storage, recovered));
+    const plan = planHistory(config, this.role, found, historyOf(data.storage, data.recovered));
     if (plan.kind === 'refuse') throw plan.error;
-    if (plan.kind === 'set-aside') {
-      io.logger.info({ dataDir: config.dataDir }, SETTING_ASIDE);
-      const change = async (): Promise<void> => {
-        await setAside(io, config, { reason: UNUSED });
-      };
-      return { next: config, change };
-    }
-    if (plan.kind === 'shrink') {
-      io.logger.warn({ server: plan.ensemble.serverId }, SHRINKING);
-      return { next: { ...config, ensemble: plan.ensemble, peersOnLoopback: false } };
-    }
-    if (this.carried === null) status.enter('bootstrapping');
-    // The wait for peers may last until `quoll resolve`, which needs the token.
-    if (plan.kind === 'convert') {
-      await process.listener.writeLocalAccess();
-      await process.listener.syncLocalAccess();
-    }
-    const prepared = await role.prepare({ plan, found, storage, recovered });
-    if ('change' in prepared) {
-      io.logger.warn({ reason: prepared.reason }, RESTARTING);
-      return { next: config, change: prepared.change };
-    }
-    await fenceReplacedZooKeeper(config, io);
-    await runner.start(storage, prepared);
-    if (lateWrites !== null) runner.watch(lateWrites);
-    return { runner };
+    this.enter('bootstrapping');
+    return { ...data, plan };
   }
 
-  private async release(): Promise<void> {
-    if (this.runner !== null) await this.runner.abandon();
-    else await this.role?.close();
-    this.io.peerSecurity?.stop();
+  /** The last step that may wait. The procedure then builds, connects and serves in one turn. */
+  async prepareToServe(storage: Storage): Promise<void> {
+    const { listener } = this.process;
+    await fenceReplacedZooKeeper(this.config, this.io);
+    await listener.ensureOpen();
+    // A script may run a local command as soon as the server is ready.
+    await listener.writeLocalAccess(storage.disk);
+  }
+
+  createReplica(
+    ensemble: EnsembleConfig | null,
+    inputs: Omit<ReplicaCoreOptions, 'config' | 'io' | 'status' | 'listener' | 'scope' | 'onFatal'>,
+  ): ReplicaCore {
+    const { io, scope, process } = this;
+    const { status, listener } = process;
+    const config = { ...this.config, ensemble };
+    const onFatal = (error: Error): void =>
+      this.instance === null ? process.onFatal(error) : this.instance.fail(error);
+    return new ReplicaCore({ ...inputs, config, io, status, listener, scope, onFatal });
+  }
+
+  /** For the parts that are built in the same turn as the instance, but before it. */
+  readonly restarts: Restarts = {
+    startOver: (request) =>
+      this.instance?.startOver(request) ?? Promise.reject(new Error('the server is restarting')),
+    mayRestart: () => this.instance?.mayRestart() === true,
+    prefersSnapshot: () => this.instance?.prefersSnapshot === true,
+  };
+
+  async serve(core: ReplicaCore, connected: Connected): Promise<void> {
+    const { process, scope, lateWrites } = this;
+    const { status } = process;
+    this.instance = new ReplicaInstance(core, connected, process);
+    await this.instance.open();
+    status.enter('running');
+    // A take-over's source may hold a second tree.
+    this.offer = null;
+    void this.starting.end();
+    if (lateWrites === null) return;
+    status.lateWrites = scope.own(lateWrites);
+    scope.add(() => (status.lateWrites = { isDetected: false }));
+    lateWrites.start(process.closeWith);
+  }
+
+  async shutDown(): Promise<void> {
+    try {
+      await this.instance?.shutDown();
+    } finally {
+      await this.scope.end();
+    }
+  }
+
+  /** Releases everything, without answering or writing anything more. */
+  async abandon(): Promise<void> {
+    try {
+      await this.instance?.abandon();
+      this.io.audit?.abandonWrites();
+      await this.directory.close();
+    } finally {
+      await this.scope.end();
+    }
     await this.offer?.stage?.discard();
     await this.window.release();
   }
-}
-
-function withPeerSecurity(config: ServerConfig, io: Io): Io {
-  if (config.quorumTls === null && config.quorumAuth === null) return io;
-  const { security, ciphers } = io;
-  if (security === undefined || ciphers === undefined) {
-    throw new Error('quorum TLS and SASL are not available in this process');
-  }
-  return { ...io, peerSecurity: new PeerSecurity(config, { ...io, security, ciphers }) };
 }

@@ -4,10 +4,11 @@ import { SimClock } from '../../../common/io/memory/clock.ts';
 import { SimDisk } from '../../../common/io/memory/disk.ts';
 import { NodeChecksums } from '../../../common/io/node/checksums.ts';
 import { NodeSecrets } from '../../../common/io/node/crypto/secrets.ts';
+import { Scope } from '../../../common/io/scope.ts';
 import { load } from '../../config/load.test-helper.ts';
 import type { Io } from '../io.ts';
 import { QuorumPortError } from '../system-errors.ts';
-import { MemberRole } from './member.ts';
+import { openMemberPort } from './member-port.ts';
 
 it('a member that cannot bind its quorum port fails with an error that names its server line', async () => {
   const lines = ['dataDir=/d', 'server.2=192.0.2.1:2888:3888', 'server.3=b:2888:3888'];
@@ -26,16 +27,8 @@ it('a member that cannot bind its quorum port fails with an error that names its
   } as unknown as Io;
   const ensemble = config?.ensemble;
   if (ensemble === null || ensemble === undefined) throw new Error('no ensemble');
-  const directories = { dataDir: '/d', dataLogDir: '/d' };
-  const settings = { isStandalone: false, autoReplace: true, appliesLines: true };
-  const failure = await MemberRole.open(
-    io,
-    ensemble,
-    directories,
-    null,
-    settings,
-    { carried: null } as never,
-  ).catch((error: unknown) => error);
+  const life = { config, io, scope: new Scope(), carried: null, process: { lineage: {} } };
+  const failure = await openMemberPort(life as never, ensemble).catch((error: unknown) => error);
   expect(failure).toBeInstanceOf(QuorumPortError);
   expect(String(failure)).toContain('correct the line server.2');
 });

@@ -4,8 +4,8 @@ import { type Condition, conditionIf } from '../../health/service-state.ts';
 import type { Replica } from '../../replica/replica.ts';
 
 /** Why the peers give this server no data. One leader that accepts it is enough. */
-export function refusedByPeers({ refusedBy }: PeerIo, replica: Replica | null): Condition[] {
-  if (refusedBy === undefined || replica?.hasLeader !== false) return [];
+export function refusedByPeers({ refusedBy }: PeerIo, replica: Replica): Condition[] {
+  if (refusedBy === undefined || replica.hasLeader) return [];
   return [
     ...naming('not-listed', refusedBy.servers('unlisted')),
     ...naming('observer-refused', refusedBy.servers('observer')),
