@@ -17,11 +17,11 @@ export interface SnapshotInstall {
 }
 
 /**
- * Stops the replica and its role, runs `change`, and starts again as a new process would, with the
- * configuration that this process was started with. The client and HTTP ports stay open.
+ * Stops the replica, closes the quorum port, runs `change` or `install`, and starts again. The
+ * client and HTTP ports stay open. The README of `runtime` says what else the next start keeps.
  *
- * The result is that of `change`. The server starts again even if `change` fails, and exits if that
- * start is refused. Rejects without running `change` during a shutdown or another restart.
+ * The result is that of the request. The server starts again even if the request fails, and exits
+ * if that start is refused. Rejects without running it during a shutdown or another restart.
  */
 export type StartOver = (request: StartOverRequest | SnapshotInstall) => Promise<void>;
 

@@ -175,7 +175,8 @@ export class Lifetime {
 
   /** `isExposed`: another machine could reach a peer port of this server. */
   warnIfUnencrypted(isExposed: boolean): void {
-    if (isExposed && !this.config.authenticatesPeers) this.io.logger.warn({}, UNENCRYPTED);
+    if (isExposed && !this.config.authenticatesPeers && this.carried === null)
+      this.io.logger.warn({}, UNENCRYPTED);
   }
 
   /** A server that has installed a snapshot reports that instead, until it runs again. */
@@ -196,7 +197,7 @@ export class Lifetime {
     const data = found.isFormatted
       ? await directory.recoverWhenSpace(self, written)
       : await directory.recover(self, clusterId, written);
-    await warnOfStrayData(io, config);
+    if (this.carried === null) await warnOfStrayData(io, config);
     const plan = planHistory(config, this.role, found, historyOf(data.storage, data.recovered));
     if (plan.kind === 'refuse') throw plan.error;
     this.enter('bootstrapping');
