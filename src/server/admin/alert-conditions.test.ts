@@ -8,7 +8,6 @@ import {
   lowDescriptors,
 } from './alert-conditions.ts';
 
-const MIB = 2 ** 20;
 const DAY_MS = 86_400_000;
 
 function server() {

@@ -1,7 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import type { Meta } from '../../core/gossip/member.ts';
 import type { MemberRow } from '../../core/gossip/output.ts';
-import { type GossipSource, gossipMembers } from './gossip-status.ts';
+import type { GossipAgent } from '../cluster/gossip/agent.ts';
+import { gossipMembers } from './gossip-status.ts';
 
 function metaOf(serverId: number, some: Partial<Meta> = {}): Meta {
   return {
@@ -26,7 +27,7 @@ function row(serverId: number, some: Partial<Meta>, status: MemberRow['status'] 
 
 function factsOf(rows: MemberRow[], currentMeta = rows[0]?.meta) {
   const agent = { driver: { members: () => rows }, currentMeta };
-  return gossipMembers(agent as unknown as GossipSource);
+  return gossipMembers(agent as unknown as GossipAgent);
 }
 
 describe('the gossip status', () => {
@@ -54,7 +55,7 @@ describe('the gossip status', () => {
   });
 
   it('is empty before gossip has started', () => {
-    const agent = { driver: null } as unknown as GossipSource;
+    const agent = { driver: null } as unknown as GossipAgent;
     expect(gossipMembers(agent)).toEqual([]);
   });
 });

@@ -1,13 +1,5 @@
-import type { Meta } from '../../core/gossip/member.ts';
 import type { MemberRow } from '../../core/gossip/output.ts';
-import type { GossipDriver } from '../cluster/gossip/driver.ts';
-
-/** The view from gossip. It is informational, and no decision depends on it. */
-export interface GossipSource {
-  /** Null while gossip is not running. */
-  readonly driver: GossipDriver | null;
-  readonly currentMeta: Meta;
-}
+import type { GossipAgent } from '../cluster/gossip/agent.ts';
 
 export interface GossipMemberStatus extends MemberRow {
   /** How many slots this member lags the furthest one, by their gossiped positions. */
@@ -16,8 +8,11 @@ export interface GossipMemberStatus extends MemberRow {
   readonly isLeader: boolean;
 }
 
-/** Empty if the server does not gossip, and until gossip has begun. */
-export function gossipMembers(agent: GossipSource | null): GossipMemberStatus[] {
+/**
+ * The view from gossip. It is informational, and no decision depends on it.
+ * Empty if the server does not gossip, and until gossip has begun.
+ */
+export function gossipMembers(agent: GossipAgent | null): GossipMemberStatus[] {
   if (agent === null) return [];
   const [own, ...others] = agent.driver?.members() ?? [];
   if (own === undefined) return [];

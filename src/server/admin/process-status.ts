@@ -6,6 +6,7 @@ import type { Stream } from '../../common/io/network.ts';
 import { startTask } from '../../common/io/scheduler.ts';
 import type { TransportSecurity } from '../../common/io/transport-security.ts';
 import type { Archiver } from '../archive/upload/archiver.ts';
+import type { GossipAgent } from '../cluster/gossip/agent.ts';
 import type { SessionLookup } from '../cluster/session-lookup.ts';
 import type { EnsembleConfig, ServerConfig } from '../config/server-config.ts';
 import { ConditionSampler } from '../health/condition-sampler.ts';
@@ -33,7 +34,6 @@ import type { EnsembleActivity } from './activity/activity.ts';
 import { CorruptFiles } from './corrupt-files.ts';
 import { DiskUsage, type MeasuredDirectory } from './disk-usage.ts';
 import { type EnsembleSource, EnsembleStatus } from './ensemble-status.ts';
-import type { GossipSource } from './gossip-status.ts';
 import { clientPortUsage, type LimitUsage, tlsUsage } from './limit-usage.ts';
 import { LatencyHistograms } from './metrics/latency-histograms.ts';
 import type { OperatorActions } from './operator-actions.ts';
@@ -77,7 +77,7 @@ export interface InstanceSource extends EnsembleSource, StorageSource {
   /** Null for a standalone server. */
   readonly ensemble: EnsembleConfig | null;
   /** Null if gossip is disabled. */
-  readonly gossip: GossipSource | null;
+  readonly gossip: GossipAgent | null;
   /** Null until the instance has opened, and if the server does not archive. */
   readonly archive: () => Archiver | null;
 }
@@ -208,7 +208,7 @@ export class ProcessStatus {
     return this.source.listener().securePort ?? -1;
   }
 
-  get gossip(): GossipSource | null {
+  get gossip(): GossipAgent | null {
     return this.instance?.gossip ?? null;
   }
 

@@ -11,6 +11,7 @@ import {
 import type { EnsembleUse, ServerUse, UseDetail } from '../../../common/protocol/use.ts';
 import { Identities } from '../../../core/state/identities.ts';
 import { Policy } from '../../../core/state/policy/policy.ts';
+import type { GossipAgent } from '../../cluster/gossip/agent.ts';
 import { OPERATOR_ANSWER_MS_MAX } from '../../cluster/transport/peer-rpc-client.ts';
 import type { QuestionSender } from '../../cluster/transport/questions.ts';
 import type { ServerContext } from '../../port/context.ts';
@@ -18,7 +19,6 @@ import type { LargeMessage } from '../../port/monitoring/large-messages.ts';
 import { reportUse } from '../../port/policy/ephemeral-use.ts';
 import { countGuessable, impactOf } from '../../port/policy/impact.ts';
 import type { SessionId } from '../../replica/sessions/session-ids.ts';
-import type { GossipSource } from '../gossip-status.ts';
 import {
   CLIENT_COST,
   LISTED_SESSIONS_MAX,
@@ -61,7 +61,7 @@ export interface EnsembleActivityOptions {
   /** Null for a standalone server. */
   readonly rpc: ClientActivityRpc | null;
   /** Knows the addresses of the dynamic observers. */
-  readonly gossip: GossipSource | null;
+  readonly gossip: GossipAgent | null;
   readonly logger: Logger;
 }
 

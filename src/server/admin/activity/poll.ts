@@ -1,8 +1,9 @@
 import type { Peer } from '../../../common/io/network.ts';
+import type { GossipAgent } from '../../cluster/gossip/agent.ts';
 import { parseAddress } from '../../cluster/transport/address.ts';
 import { originOf } from '../../cluster/transport/origin.ts';
 import type { RpcResult } from '../../cluster/transport/peer-rpc-client.ts';
-import { type GossipSource, gossipMembers } from '../gossip-status.ts';
+import { gossipMembers } from '../gossip-status.ts';
 import type { Coverage } from './report.ts';
 
 /** An ensemble may have thousands of dynamic observers. */
@@ -38,7 +39,7 @@ export interface Poll<T> extends Coverage {
 export async function pollServers<T>(
   self: { readonly serverId: number; readonly own: Promise<PollReply<T>> },
   rpc: ClientActivityRpc | null,
-  gossip: GossipSource | null,
+  gossip: GossipAgent | null,
   question: unknown,
 ): Promise<Poll<T>> {
   const askable = rpc?.askable ?? null;
