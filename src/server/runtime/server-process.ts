@@ -20,13 +20,11 @@ import { SaslService } from '../security/sasl/service.ts';
 import { ClientListener } from './client-listener.ts';
 import type { ReplicaInstance } from './instance/replica-instance.ts';
 import type { Io } from './io.ts';
-import { beginArchiveCommand } from './operator/begin-archive.ts';
 import { clientCommands } from './operator/clients.ts';
 import { ConnectionShedder } from './operator/connection-shedder.ts';
 import { OperatorDispatcher } from './operator/dispatcher.ts';
-import { healthCommand } from './operator/health.ts';
 import { LineageCommands } from './operator/lineage-commands.ts';
-import { transferCommand } from './operator/transfer-leadership.ts';
+import { serverCommands } from './operator/server-commands.ts';
 import { PreviousTree } from './previous-tree.ts';
 import { type Started, startRole } from './roles/start-role.ts';
 import { addSampledConditions } from './sampled-conditions.ts';
@@ -101,9 +99,7 @@ export class ServerProcess implements RunningServer {
       ...this.lineage.table,
       ...new ConnectionShedder(io, this.status).table,
       ...clientCommands(this.status),
-      ...healthCommand(this.status),
-      ...transferCommand(() => this.instance?.connected.member?.leaderTransfer ?? null),
-      ...beginArchiveCommand(() => this.instance?.archiver ?? null),
+      ...serverCommands(this.status, () => this.instance?.connected.member?.leaderTransfer ?? null),
     });
     this.status.report(() => this.lineage.conditions);
     this.scope.add(() => Promise.all([this.listener.close(), io.http?.close()]));
