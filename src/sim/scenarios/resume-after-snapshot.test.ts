@@ -77,7 +77,8 @@ it('a member follows a move that it learns from the snapshot', async () => {
   expect(await openPorts(scene, moved, [2_888, 2_889])).toEqual([2_889]);
 });
 
-it('a successor keeps refusing clients for old servers that have fallen silent', async () => {
+/** Server 1 is a successor that refuses clients. The old servers have fallen silent since. */
+async function held() {
   const all = await Generations.serving();
   all.kill(1, 2, 3);
   await all.succeed(1);
@@ -89,7 +90,25 @@ it('a successor keeps refusing clients for old servers that have fallen silent',
   all.run([1]);
   await all.until(() => all.sides(1, 2, 3).join() === 'new,old,old');
   all.kill(2, 3);
-  await all.settle(Promise.resolve(all.server(1).running?.startOver({ install: async () => {} })));
-  await all.wait(20);
-  expect([all.count(INSTALLS), all.sides(1), all.serving()]).toEqual([1, ['new'], []]);
+  const install = async () => {
+    await all.settle(
+      Promise.resolve(all.server(1).running?.startOver({ install: async () => {} })),
+    );
+    await all.wait(20);
+    expect(all.count(INSTALLS)).toBe(1);
+  };
+  return { all, install };
+}
+
+it('a successor keeps refusing clients for old servers that have fallen silent', async () => {
+  const { all, install } = await held();
+  await install();
+  expect([all.sides(1), all.serving()]).toEqual([['new'], []]);
+});
+
+it('a server that has just been told to give up its data still does so', async () => {
+  const { all, install } = await held();
+  all.statuses.get(1).lineage.current.leave();
+  await install();
+  expect(all.setAside(1)).toEqual(['abandoned']);
 });

@@ -15,14 +15,12 @@ function options(maxCnxns = 0) {
   if (config === null) throw new Error('the defaults are allowed');
   return {
     config: { ...config, maxCnxns },
-    secrets: new NodeSecrets(),
-    logger: silentLogger,
+    io: { secrets: new NodeSecrets(), logger: silentLogger },
     replica: new TestServer().replica,
     hasDiskSpace: () => true,
     isExhausted: () => false,
     availability: { isolation: null },
     service: () => serviceState(HEALTHY),
-    localToken: null,
     descriptorsMax: 1_024,
     openBackup: () => Promise.reject(new Error('no storage')),
     pollPolicy: () => Promise.reject(new Error('no ensemble')),
@@ -30,10 +28,6 @@ function options(maxCnxns = 0) {
     answerOperator: () => Promise.reject(new Error('no commands')),
     fourLetterWord: () => null,
     changeBuffer: null,
-    audit: undefined,
-    sasl: undefined,
-    memory: undefined,
-    cachedChildrenMin: undefined,
   };
 }
 

@@ -1,6 +1,5 @@
 import { DESCRIPTORS_RESERVED } from '../../../common/base/limits.ts';
-import { memoryBudget, type ProcessMemory } from '../../../common/base/memory-budget.ts';
-import type { Logger } from '../../../common/io/logger.ts';
+import { memoryBudget } from '../../../common/base/memory-budget.ts';
 import { randomFraction, type Secrets } from '../../../common/io/secrets.ts';
 import { SlicedWorkQueue } from '../../../common/io/slices.ts';
 import type { ChangeBuffer } from '../../changes/change-buffer.ts';
@@ -8,7 +7,6 @@ import { Subscriptions } from '../../changes/subscriptions.ts';
 import type { ServerConfig } from '../../config/server-config.ts';
 import { AheadClients } from '../../port/accept/ahead-clients.ts';
 import { ConnectionThrottle } from '../../port/accept/connection-throttle.ts';
-import type { AuditLog } from '../../port/audit/audit-log.ts';
 import { Authenticator, authOptionsOf } from '../../port/auth/auth.ts';
 import type { ServerContext } from '../../port/context.ts';
 import { InFlightRequests } from '../../port/dispatch/pending.ts';
@@ -26,23 +24,19 @@ import { TenantAccounts } from '../../port/policy/accounts.ts';
 import { PolicyMonitor } from '../../port/policy/monitor.ts';
 import { RefusalLog } from '../../refusals/log.ts';
 import type { Replica } from '../../replica/replica.ts';
-import type { SaslService } from '../../security/sasl/service.ts';
+import type { Io } from '../io.ts';
 import type { Availability } from './availability.ts';
 
 interface ContextOptions {
   config: ServerConfig;
   replica: Replica;
   changeBuffer: ChangeBuffer | null;
-  secrets: Secrets;
-  logger: Logger;
-  audit: AuditLog | undefined;
-  sasl: SaslService | undefined;
-  /** Null if there is no local user. */
-  localToken: string | null;
+  io: Pick<
+    Io,
+    'secrets' | 'logger' | 'audit' | 'sasl' | 'localToken' | 'memory' | 'cachedChildrenMin'
+  >;
   /** The limit of open files; -1 if it is unknown. */
   descriptorsMax: number;
-  memory: ProcessMemory | undefined;
-  cachedChildrenMin: number | undefined;
   /** False while the disk of the leader or of this server has no space for a write. */
   hasDiskSpace: () => boolean;
   /** True while the log's reserve is used up too. */
@@ -58,13 +52,14 @@ interface ContextOptions {
 
 /** What the connections of one server share, from its configuration. */
 export function createContext(options: ContextOptions): ServerContext {
-  const { config, replica, secrets, localToken, changeBuffer, hasDiskSpace, isExhausted } = options;
+  const { config, replica, io, changeBuffer, hasDiskSpace, isExhausted } = options;
+  const { secrets, localToken = null } = io;
   const { state } = replica;
   const { enforceAuthSchemes } = config;
   const { thresholdBytes } = config.largeRequest;
-  const memory = memoryBudget(options.memory);
+  const memory = memoryBudget(io.memory);
   refuseMissingHash(config.digestAlg, secrets);
-  const refusalLog = new RefusalLog(replica.clock, options.logger);
+  const refusalLog = new RefusalLog(replica.clock, io.logger);
   return {
     replica,
     state,
@@ -89,14 +84,14 @@ export function createContext(options: ContextOptions): ServerContext {
     },
     authenticator: new Authenticator(authOptionsOf(config, localToken), secrets),
     secrets,
-    sasl: options.sasl ?? null,
+    sasl: io.sasl ?? null,
     sendQueue: new SendQueue(replica.turn),
-    childLists: new ChildListCache(state, memory.childListBytes, options.cachedChildrenMin),
+    childLists: new ChildListCache(state, memory.childListBytes, io.cachedChildrenMin),
     restores: new SlicedWorkQueue(replica.slices),
     largeReads: new LargeReadScheduler(replica, memory),
     pool: new OutputPool(memory.unreadBytes),
     replyMemory: new ReplyMemory(replica, config.maxUnreadBytes ?? memory.unreadBytes),
-    audit: options.audit ?? null,
+    audit: io.audit ?? null,
     subscriptions: changeBuffer
       ? new Subscriptions(changeBuffer, replica.clock, replica.turn)
       : null,
@@ -113,9 +108,9 @@ export function createContext(options: ContextOptions): ServerContext {
     ),
     refusalLog,
     aheadClients: new AheadClients(replica, refusalLog),
-    largeMessages: new LargeMessageMonitor(replica.clock, options.logger, config.juteMaxbuffer),
+    largeMessages: new LargeMessageMonitor(replica.clock, io.logger, config.juteMaxbuffer),
     policyMonitor: new PolicyMonitor(refusalLog, replica.clock),
-    expiryLog: new ExpiryLog(state, replica.clock, options.logger),
+    expiryLog: new ExpiryLog(state, replica.clock, io.logger),
     accounts: new TenantAccounts(replica, config.minSessionTimeoutMs),
     disconnectedReaders: disconnectedReadersOf(options),
     openBackup: options.openBackup,

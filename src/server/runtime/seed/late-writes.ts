@@ -2,6 +2,7 @@ import { commandText } from '../../../common/base/command-text.ts';
 import { errorOf } from '../../../common/base/error-of.ts';
 import type { Disk } from '../../../common/io/disk.ts';
 import { startTask } from '../../../common/io/scheduler.ts';
+import type { Scope } from '../../../common/io/scope.ts';
 import type { ServerConfig } from '../../config/server-config.ts';
 import { unusable } from '../../datadir/unusable.ts';
 import { zooKeeperDirectories } from '../../datadir/zookeeper/directory.ts';
@@ -51,8 +52,8 @@ export class LateZooKeeperWriteDetector {
   private readonly advice: string;
   private readonly appendDetector: LogAppendDetector;
   private readonly loggedAtMs = new Map<string, number>();
-  private cancel: (() => void) | null = null;
-  private isStopped = false;
+  /** The operator has removed the marker. */
+  private isDismissed = false;
 
   private constructor({ dataDir, dataLogDir }: ServerConfig, io: DetectorIo, end: FencedEnd) {
     this.io = io;
@@ -78,12 +79,12 @@ export class LateZooKeeperWriteDetector {
   }
 
   get isDetected(): boolean {
-    return this.appendDetector.hasGrown && !this.isStopped;
+    return this.appendDetector.hasGrown && !this.isDismissed;
   }
 
-  /** Polls until `stop`, until the operator removes the marker, or until it finds a client's write. */
-  start(onSplitBrain: (error: Error) => void): void {
-    if (this.isStopped) return;
+  /** Polls until the scope ends, the operator removes the marker, or it finds a client's write. */
+  start(scope: Scope, onSplitBrain: (error: Error) => void): void {
+    if (this.isDismissed || scope.isEnded) return;
     const { hasGrown, hasClientWrites } = this.appendDetector;
     if (hasGrown)
       this.log('error', hasClientWrites ? HAS_WRITES : HAS_RUN, { advice: this.advice });
@@ -91,15 +92,12 @@ export class LateZooKeeperWriteDetector {
       onSplitBrain(this.splitBrainError());
       return;
     }
-    this.cancel = startTask(this.io.clock, 'lateWrites', () => {
-      this.cancel?.();
-      void this.poll().then(() => this.start(onSplitBrain));
-    });
-  }
-
-  stop(): void {
-    this.isStopped = true;
-    this.cancel?.();
+    const cancel = scope.add(
+      startTask(this.io.clock, 'lateWrites', () => {
+        cancel();
+        void this.poll().then(() => this.start(scope, onSplitBrain));
+      }),
+    );
   }
 
   private splitBrainError(): Error {
@@ -109,7 +107,7 @@ export class LateZooKeeperWriteDetector {
   /** Quoll no longer needs ZooKeeper's files, so a failure to read them must not stop it. */
   private async poll(): Promise<void> {
     try {
-      if ((await readFencedEnd(this.io.disk, this.dataDir)) === null) this.stop();
+      if ((await readFencedEnd(this.io.disk, this.dataDir)) === null) this.isDismissed = true;
       else await this.appendDetector.poll();
     } catch (error) {
       this.log('warn', "cannot check ZooKeeper's log", { reason: errorOf(error).message });

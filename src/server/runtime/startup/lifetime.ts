@@ -243,9 +243,9 @@ export class Lifetime {
     this.offer = null;
     void this.starting.end();
     if (lateWrites === null) return;
-    status.lateWrites = scope.own(lateWrites);
+    status.lateWrites = lateWrites;
     scope.add(() => (status.lateWrites = { isDetected: false }));
-    lateWrites.start(process.closeWith);
+    lateWrites.start(scope, process.closeWith);
   }
 
   async shutDown(): Promise<void> {
