@@ -31,7 +31,7 @@ export const FINDINGS = {
   ],
   'mixed-products': [
     'warning',
-    'Do not switch one server at a time. To finish a take-over, stop ZooKeeper and start Quoll on all other machines at once. To undo it, stop Quoll, run "quoll cancel-take-over" on those machines, and start ZooKeeper. If Quoll has already served, that command refuses: stop ZooKeeper instead, or finish the way back.',
+    'Do not switch one server at a time. To finish a take-over, stop ZooKeeper and start Quoll on all other machines at once. To undo it, stop Quoll, run "quoll cancel-take-over" where it ran, and start ZooKeeper there. If Quoll has already served, that command refuses: stop ZooKeeper instead, or finish the way back.',
   ],
   'membership-unknown': [
     'warning',

@@ -16,6 +16,7 @@ import { findZooKeeperData } from '../../storage/directory/inventory.ts';
 import { fencePath, readFence, writeFence } from '../../storage/directory/zookeeper-fence.ts';
 import type { ClientListener } from '../client-listener.ts';
 import type { Platform } from '../io.ts';
+import { takesOver } from '../startup/plan.ts';
 import { withQuollStopped } from './cancel.ts';
 import { writeFencedEnd } from './late-writes.ts';
 import { bindClientPorts } from './running-zookeeper-detector.ts';
@@ -87,7 +88,7 @@ export async function fenceReplacedZooKeeper(
   config: ServerConfig,
   { disk, logger }: FenceIo,
 ): Promise<void> {
-  if (config.takeOver === 'false' || config.isFirstInstall) return;
+  if (!takesOver(config) || config.isFirstInstall) return;
   try {
     const { files, fence } = await findZooKeeperData(disk, config);
     // A fence would hide stray files from the warning that asks the operator to look at them.
