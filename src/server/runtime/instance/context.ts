@@ -55,7 +55,6 @@ export function createContext(options: ContextOptions): ServerContext {
   const { config, replica, io, changeBuffer, hasDiskSpace, isExhausted } = options;
   const { secrets, localToken = null } = io;
   const { state } = replica;
-  const { enforceAuthSchemes } = config;
   const { thresholdBytes } = config.largeRequest;
   const memory = memoryBudget(io.memory);
   refuseMissingHash(config.digestAlg, secrets);
@@ -71,7 +70,7 @@ export function createContext(options: ContextOptions): ServerContext {
       connectionsPerAddressMax: config.maxClientCnxns,
       connectionsMax: connectionsMaxOf(config.maxCnxns, options.descriptorsMax),
       handshakeTimeoutMs: config.sessionlessTimeoutMs,
-      enforceAuthSchemes: enforceAuthSchemes.length > 0 ? enforceAuthSchemes : null,
+      enforceAuthSchemes: config.enforceAuthSchemes.length > 0 ? config.enforceAuthSchemes : null,
       identitiesMax: config.maxIdentities,
       outstandingMax: config.globalOutstandingLimit,
       largeRequestBytes: thresholdBytes > 0 ? thresholdBytes : Number.POSITIVE_INFINITY,
