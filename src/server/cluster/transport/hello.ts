@@ -83,13 +83,13 @@ export interface Hello {
    */
   readonly process?: Uint8Array | undefined;
   /** A fetch may be answered with a snapshot to save bytes. */
-  readonly prefersSnapshot?: boolean;
+  readonly prefersSnapshot?: boolean | undefined;
   /** A fetch may be answered with `backlog` frames. One that only compares histories may not. */
-  readonly readsBacklog?: boolean;
+  readonly readsBacklog?: boolean | undefined;
   /** A fetch takes the log however old it is, and no snapshot. */
-  readonly wantsHistory?: boolean;
+  readonly wantsHistory?: boolean | undefined;
   /** With `wantsHistory`: writes wait for the caller, so it may soon ask for a snapshot. */
-  readonly isUrgent?: boolean;
+  readonly isUrgent?: boolean | undefined;
 }
 
 /** A received hello. */
@@ -169,15 +169,8 @@ export function decodeHello(reader: Reader): Greeting {
 
 /** Version 0.11.0 ends its hello after the last flag that is set. */
 function decodeTail(reader: Reader) {
-  const flag = (): boolean => reader.remaining > 0 && reader.bool();
-  const [, prefersSnapshot, , readsBacklog, wantsHistory, isUrgent] = [
-    flag(),
-    flag(),
-    flag(),
-    flag(),
-    flag(),
-    flag(),
-  ];
+  const flags = Array.from({ length: 6 }, () => reader.remaining > 0 && reader.bool());
+  const [, prefersSnapshot, , readsBacklog, wantsHistory, isUrgent] = flags;
   const release = reader.remaining > 0 ? reader.i32() : UNNAMED_RELEASE;
   return { prefersSnapshot, readsBacklog, wantsHistory, isUrgent, release };
 }
