@@ -13,8 +13,6 @@ import {
   layOut,
 } from './ensemble-files.ts';
 
-/** Turns the servers' JSON log records into lines for a terminal. */
-
 const LABELS: Readonly<Record<string, readonly [label: string, colour: Colour]>> = {
   warn: ['warning', 'yellow'],
   error: ['error', 'red'],
@@ -186,7 +184,10 @@ class LocalEnsembleRunner {
   }
 }
 
-/** Null for a record below a warning, unless `isVerbose`. Any other line is returned as it is. */
+/**
+ * Turns a server's JSON log record into a line for a terminal. Null for a record below a warning,
+ * unless `isVerbose`. Any other line is returned as it is.
+ */
 function readableLine(line: string, isVerbose: boolean, colours: boolean): string | null {
   const record: Record<string, unknown> = Object(attempt(() => JSON.parse(line)));
   const { level, msg, time: _, ...fields } = record;

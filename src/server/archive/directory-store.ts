@@ -2,8 +2,9 @@ import { errorOf } from '../../common/base/error-of.ts';
 import { type Disk, type DiskFile, isDiskError } from '../../common/io/disk.ts';
 import { type NamePage, type ObjectStore, ObjectStoreError } from '../../common/io/object-store.ts';
 import { removeIfThere, replaceFile, withFile, writeAll } from '../storage/files.ts';
-import { LowestNamesSelector } from './lowest-names.ts';
 
+/** So many names are sorted at once. */
+const UNSORTED_MAX = 2_048;
 /** On a volume that the server uses too, the archive leaves this much free, or a quarter of it. */
 const SHARED_VOLUME_FREE_BYTES = 2_147_483_648;
 /** A directory has no order, so it is read once for each so many names that a listing returns. */
@@ -180,3 +181,42 @@ async function readWhole(file: DiskFile): Promise<Uint8Array> {
 }
 
 function ignore(): void {}
+
+/** Selects the first names in ascending order from an unordered stream, in short steps. */
+export class LowestNamesSelector {
+  private readonly after: string;
+  private readonly count: number;
+  private sorted: string[] = [];
+  private unsorted: string[] = [];
+
+  /** Keeps at most `count` of the names that sort after `after`. */
+  constructor(after: string, count: number) {
+    this.after = after;
+    this.count = count;
+  }
+
+  add(name: string): void {
+    const limit = this.sorted[this.count - 1];
+    if (name <= this.after || (limit !== undefined && name >= limit)) return;
+    if (this.unsorted.push(name) >= UNSORTED_MAX) this.merge();
+  }
+
+  /** The names in ascending order, without duplicates. */
+  finish(): string[] {
+    this.merge();
+    return this.sorted;
+  }
+
+  private merge(): void {
+    const { sorted } = this;
+    const merged: string[] = [];
+    let next = 0;
+    for (const name of this.unsorted.sort()) {
+      while (next < sorted.length && (sorted[next] as string) <= name)
+        merged.push(sorted[next++] as string);
+      if (name !== merged.at(-1)) merged.push(name);
+    }
+    this.sorted = merged.concat(sorted.slice(next)).slice(0, this.count);
+    this.unsorted = [];
+  }
+}

@@ -1,11 +1,18 @@
 import { errorOf } from '../../common/base/error-of.ts';
 import { parseKeyLines } from '../../common/base/key-lines.ts';
+import { type JoinAddress, parseJoinAddress } from '../../common/protocol/join-address.ts';
 import { isLoopbackHost } from '../../common/protocol/server-line.ts';
 import { type Derivation, noteDerived, report } from './derivation.ts';
 import { authenticatesPeers } from './derive-quorum-security.ts';
-import type { EnsembleConfig, GossipConfig } from './server-config.ts';
+import type {
+  EnsembleConfig,
+  EnsembleSettings,
+  GossipConfig,
+  JoinConfig,
+} from './server-config.ts';
 import type { TextKey } from './settings.ts';
 
+const KEY = 'gossip.join';
 const KEY_FILE = 'gossip.keyFile';
 const PORT = 'gossip.port';
 const ADDRESS = 'gossip.address';
@@ -80,4 +87,25 @@ export function deriveKeyFile(d: Derivation, key: TextKey = KEY_FILE): string | 
     report(d, 'error', key, `cannot read ${path}: ${errorOf(error).message}`);
   }
   return path;
+}
+
+/** A dynamic observer has join addresses and no server line. */
+export function deriveJoin(d: Derivation, shared: EnsembleSettings): JoinConfig {
+  const addresses: JoinAddress[] = [];
+  for (const text of d.settings.words(KEY)) {
+    const address = parseJoinAddress(text);
+    if (typeof address === 'string') report(d, 'error', KEY, address);
+    else addresses.push(address);
+  }
+  const hosts = addresses.map(({ host }) => host);
+  const own = d.settings.text('gossip.address');
+  if (hosts.length > 0 && own !== undefined) hosts.push(own);
+  refuseOpenGossip(d, KEY, hosts);
+  const hasLines = [...d.settings.all()].some(({ name }) => name.startsWith('server.'));
+  if (addresses.length > 0 && hasLines) {
+    const message =
+      'cannot be combined with server lines; remove them to run a dynamic observer, or remove this key to run a configured member';
+    report(d, 'error', KEY, message);
+  }
+  return { ...shared, addresses };
 }

@@ -1,9 +1,8 @@
 import type { Derivation, DerivedText } from './derivation.ts';
 import { deriveArchive } from './derive-archive.ts';
 import { deriveEnsemble, deriveEnsembleSettings } from './derive-ensemble.ts';
-import { deriveGossip, deriveKeyFile, derivePeersOnLoopback } from './derive-gossip.ts';
+import { deriveGossip, deriveJoin, deriveKeyFile, derivePeersOnLoopback } from './derive-gossip.ts';
 import { deriveHttp } from './derive-http.ts';
-import { deriveJoin } from './derive-join.ts';
 import { deriveClientPort, deriveLimits, deriveSessions } from './derive-network.ts';
 import { authenticatesPeers, deriveQuorumTls, trustsAllPeers } from './derive-quorum-security.ts';
 import { deriveSecurity } from './derive-security.ts';

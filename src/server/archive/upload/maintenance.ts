@@ -4,16 +4,17 @@ import { type Condition, conditionIf } from '../../health/service-state.ts';
 import { Catalog, type Chain } from '../catalog.ts';
 import { hostKey } from '../hosts.ts';
 import { ListingTooLargeError } from '../listing.ts';
-import { type IndexObject, type LogPoint, listOrigins, originKey } from '../names.ts';
+import { type IndexObject, type LogPoint, listOrigins, originKey, pointText } from '../names.ts';
 import { type Range, rangesOf } from '../ranges.ts';
 import { currentSightingKey } from '../sighting.ts';
 import type { IndexEntry } from '../span.ts';
 import { restAfterListingMs } from '../tuning.ts';
 import { ArchiveCleanup } from './cleanup.ts';
-import { linkStrayHeads } from './links.ts';
 import { findMissingKeys, keyIdsOf } from './missing-keys.ts';
 import type { UploadParts } from './parts.ts';
 import { RestoreCheck } from './restore-check.ts';
+import type { UploadProgress } from './upload-progress.ts';
+import type { ObjectWriter } from './writer.ts';
 
 /** Fewer snapshots would keep much more log than the retention asks for. */
 const SNAPSHOTS_PER_RETENTION = 4;
@@ -209,5 +210,28 @@ export class ArchiveMaintenance {
     }
     // A member that has just joined may not have learned them yet.
     this.hasOrigins = ancestors.length > 0;
+  }
+}
+
+/**
+ * Records the ancestry that the names do not show yet. Two servers that uploaded at once leave a
+ * stray head, which would count as another history, and keep what precedes it from expiring.
+ */
+async function linkStrayHeads(
+  catalog: Catalog,
+  progress: UploadProgress,
+  writer: ObjectWriter,
+  ancestors: ReadonlySet<string>,
+): Promise<void> {
+  const own: LogPoint[] = [];
+  for (const head of catalog.heads)
+    if (ancestors.has(pointText(head)) || (await progress.has(head))) own.push(head);
+  const last = own.sort((a, b) => a.slot - b.slot).pop();
+  if (last === undefined) return;
+  const links = [...catalog.overlaps, ...own.map((from) => ({ from, to: last }))];
+  for (const { from, to } of links) {
+    // An overlap in a clone's history is for its servers to record.
+    if (!catalog.leadsTo(to, last)) continue;
+    catalog.include(await writer.putIndex({ kind: 'link', from, to }));
   }
 }

@@ -6,7 +6,6 @@ import { type FrameHandler, type FrameStream, FrameType } from './frames.ts';
 import type { Hello } from './hello.ts';
 import type { PeerIo } from './listener.ts';
 import type { ReplyTraits } from './purposes.ts';
-import { StepTimer } from './step-timer.ts';
 
 /** A server answers an operator by then, because the command waits for five seconds. */
 export const OPERATOR_ANSWER_MS_MAX = 4_500;
@@ -122,5 +121,42 @@ export class PeerRpcClient {
   /** Ends the questions in flight as silent. */
   stop(): void {
     for (const finish of this.inFlight) finish();
+  }
+}
+
+/** Times an exchange whose limits apply to each of its steps. */
+export class StepTimer {
+  private readonly clock: Clock;
+  private readonly nowMs: () => number;
+  private begunAtMs: number;
+  private longestEndedMs = 0;
+
+  constructor(clock: Clock, nowMs: () => number) {
+    this.clock = clock;
+    this.nowMs = nowMs;
+    this.begunAtMs = nowMs();
+  }
+
+  /** Includes the current step. */
+  get longestMs(): number {
+    return Math.max(this.longestEndedMs, this.nowMs() - this.begunAtMs);
+  }
+
+  next(): void {
+    this.longestEndedMs = this.longestMs;
+    this.begunAtMs = this.nowMs();
+  }
+
+  /** Calls `expired` once a step has taken `limitMs`, unless the returned function is called. */
+  after(limitMs: number, expired: () => void): () => void {
+    let timedFromMs = this.begunAtMs;
+    const check = (): void => {
+      const leftMs = this.begunAtMs + limitMs - this.nowMs();
+      if (timedFromMs === this.begunAtMs || leftMs <= 0) expired();
+      else cancel = this.clock.after(leftMs, check);
+      timedFromMs = this.begunAtMs;
+    };
+    let cancel = this.clock.after(limitMs, check);
+    return () => cancel();
   }
 }

@@ -11,7 +11,7 @@ import { Acl } from '../../../core/state/acl.ts';
 import { expandAcl, permits } from '../../../core/state/acl-rules.ts';
 import { load } from '../../config/load.test-helper.ts';
 import type { ServerConfig } from '../../config/server-config.ts';
-import { flagsOf } from '../../runtime/instance/command-flags.ts';
+import { flagsOf } from '../../runtime/instance/create-replica.ts';
 import { DigestMd5Server } from '../../security/sasl/digest-md5.ts';
 import { type SaslConfig, SaslService } from '../../security/sasl/service.ts';
 import type { Connection } from '../connection.ts';

@@ -9,14 +9,14 @@ import type { Histogram } from '../../../common/base/summary.ts';
 import type { Writer } from '../../../common/base/writer.ts';
 import { XID_CHANGES } from '../../../common/protocol/changes.ts';
 import { Err, Op, STATE_SYNC_CONNECTED, Xid } from '../../../common/protocol/constants.ts';
-import type { ApplyOutcome } from '../../../core/state/outcome.ts';
+import type { ApplyOutcome, FixedLimit } from '../../../core/state/outcome.ts';
 import type { BodyWriter } from '../../../core/state/state-reader.ts';
 import type { SharedValue } from '../../../core/state/tree/large-blobs.ts';
 import type { Row } from '../../../core/state/tree/layout.ts';
+import type { RefusalLog } from '../../refusals/log.ts';
 import type { RefusalCode } from '../../refusals/reasons.ts';
 import { elapsedUs } from '../dispatch/pending.ts';
 import type { KeeperFraming } from '../keeper/framing.ts';
-import { logFixedLimit } from '../limits/fixed-limits.ts';
 import { TrafficStats } from '../monitoring/stats.ts';
 import type { Services } from '../services.ts';
 import type { OutputQueue } from './output.ts';
@@ -383,4 +383,11 @@ export class ReplyWriter implements BodyWriter {
     context.refusalLog.note(code, remoteAddress, { unreadBytes: this.output.bytes });
     return code;
   }
+}
+
+/** Logs a write that apply has refused. Replicas must agree, so no setting raises these limits. */
+function logFixedLimit(refusalLog: RefusalLog, from: string, limit: FixedLimit): void {
+  if (limit === 'authEntries') refusalLog.note('auth-entries', from);
+  else if (limit === 'acls') refusalLog.note('acl-count', from);
+  else refusalLog.note('recursive-delete', from);
 }

@@ -1,11 +1,16 @@
+import { systemCodesOf } from '../../../common/base/error-of.ts';
+import type { Network } from '../../../common/io/network.ts';
 import type { Scope } from '../../../common/io/scope.ts';
 import type { NamedServer } from '../../../common/protocol/ensemble-text.ts';
 import { PeerPoll, type PollMemory } from '../../cluster/peer-poll.ts';
 import { type PeerEndpoint, PeerListener } from '../../cluster/transport/listener.ts';
 import type { Timeouts } from '../../config/timeouts.ts';
 import type { Io } from '../io.ts';
-import { notingNameFailures } from './name-failures.ts';
 import { createPeerIo } from './peer-io.ts';
+
+const NAME_ERRORS = ['ENOTFOUND', 'EAI_AGAIN', 'EAI_FAIL'];
+/** The most failed host names that are kept. Peers may announce any number of names. */
+const HOSTS_MAX = 1_024;
 
 /** This server as its peers see it, and its means to ask them. */
 export interface Endpoint extends PeerEndpoint {
@@ -44,3 +49,25 @@ export function createEndpoint(io: Io, scope: Scope, options: EndpointOptions): 
 }
 
 function ignore(): void {}
+
+/** Keeps in `hosts` the names that did not resolve when they were last dialled. */
+function notingNameFailures(network: Network, hosts: Set<string>): Network {
+  return {
+    listen: (...args) => network.listen(...args),
+    connect: (peer, open, failed, reached) =>
+      network.connect(
+        peer,
+        (stream) => {
+          hosts.delete(peer.host);
+          return open(stream);
+        },
+        (error) => {
+          if (!systemCodesOf(error).some((code) => NAME_ERRORS.includes(code)))
+            hosts.delete(peer.host);
+          else if (hosts.size < HOSTS_MAX) hosts.add(peer.host);
+          failed(error);
+        },
+        reached,
+      ),
+  };
+}

@@ -4,10 +4,11 @@ import type { InstanceSource } from '../../admin/process-status.ts';
 import { SequenceOverflowMonitor } from '../../admin/sequence-overflow-monitor.ts';
 import { ClientPort } from '../../port/client-port.ts';
 import type { ServerContext } from '../../port/context.ts';
+import type { SnapshotHandle } from '../../storage/types.ts';
+import type { StoredReplica } from '../disk/corruption.ts';
 import { DiskFaultPolicy } from '../disk/policy.ts';
 import { refusedPeers } from '../endpoint/join-refusals.ts';
 import { type Availability, EnsembleAvailability, standaloneAvailability } from './availability.ts';
-import { openBackupSnapshot } from './backup-snapshot.ts';
 import { createContext } from './context.ts';
 import { createControls } from './controls.ts';
 import type { Connected } from './peering.ts';
@@ -147,4 +148,24 @@ function createAvailability(
     peering,
     isContested: () => lineage?.refusesClients === true,
   });
+}
+
+/** Opens a snapshot that includes every applied write, and has one written if there is none. */
+async function openBackupSnapshot(
+  { logger, storage, replica, snapshotter }: StoredReplica,
+  client: string,
+): Promise<SnapshotHandle> {
+  // An empty state has no snapshot.
+  const slot = Math.max(1, replica.state.slot + (replica.isApplying ? 1 : 0));
+  // Storage forgets a snapshot whose file it cannot find, so the next round writes a new one.
+  while (await snapshotter.ensure({ need: 'requested', slot })) {
+    const handle = await storage.openNewestSnapshot();
+    if (handle !== null && handle.slot >= slot) {
+      const { zxid, bytes } = handle;
+      logger.info({ client, zxid: `0x${zxid.toString(16)}`, bytes }, 'sending backup');
+      return handle;
+    }
+    await handle?.close();
+  }
+  throw new Error('no snapshot could be written for the backup');
 }

@@ -3,6 +3,7 @@ import type { Logger } from '../../../common/io/logger.ts';
 import { randomFraction } from '../../../common/io/secrets.ts';
 import { type Entry, EntryKind } from '../../../core/paxos/entry.ts';
 import { Paxos } from '../../../core/paxos/paxos.ts';
+import { CommandFlag } from '../../../core/state/command.ts';
 import { LEVEL_WRITTEN_MIN } from '../../../core/state/ensemble.ts';
 import type { ServerConfig } from '../../config/server-config.ts';
 import { RESET_INTERVAL_MS } from '../../config/timeouts.ts';
@@ -14,7 +15,6 @@ import { entryChecksums } from '../../storage/log/record.ts';
 import type { RecoveredData, ServerIdentity } from '../disk/data-directory.ts';
 import type { ReplicaStore } from '../disk/store.ts';
 import type { Io, MessageSizes } from '../io.ts';
-import { flagsOf } from './command-flags.ts';
 import { QuotaWarnings } from './quota-warnings.ts';
 
 /**
@@ -164,4 +164,20 @@ function firstNumbers(io: Pick<Io, 'secrets' | 'messageNumberBase'>): {
   const firstNumber = Math.floor(randomFraction(io.secrets) * 2 ** 32) * 2 ** 20;
   const messageNumberBase = io.messageNumberBase ?? Math.floor(firstNumber / 2 ** 23);
   return { firstNumber, messageNumberBase };
+}
+
+/** The settings that a leader puts into every command that it proposes. */
+export function flagsOf(config: ServerConfig): number {
+  // As in ZooKeeper, a TLS port makes x509 ACLs valid even without a key store.
+  const hasX509 = config.clientTls !== null || config.isSecurePortClosed || config.hasX509Provider;
+  return (
+    (hasX509 ? CommandFlag.x509Enabled : 0) |
+    (config.enforceQuota ? CommandFlag.enforceQuota : 0) |
+    (config.extendedTypesEnabled ? CommandFlag.extendedTypes : 0) |
+    (config.saslEnabled ? CommandFlag.saslEnabled : 0) |
+    (config.skipACL ? CommandFlag.skipACL : 0) |
+    (config.digestEnabled ? 0 : CommandFlag.digestDisabled) |
+    (config.reconfigEnabled ? CommandFlag.reconfigEnabled : 0) |
+    (config.ensemble?.standaloneEnabled === true ? CommandFlag.standaloneEnabled : 0)
+  );
 }

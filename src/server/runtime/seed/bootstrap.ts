@@ -10,16 +10,19 @@ import {
   type BootstrapDecision,
   ReplacedError,
 } from '../../cluster/bootstrap/ensemble-bootstrap.ts';
+import type { TreeCounts } from '../../cluster/bootstrap/seeds.ts';
 import { epochAfter, type Seed, SPENT } from '../../cluster/bootstrap/seeds.ts';
 import type { ReportedEnsemble } from '../../cluster/bootstrap/summary.ts';
 import type { PeerEndpoint } from '../../cluster/transport/listener.ts';
 import type { ServerConfig } from '../../config/server-config.ts';
+import { type Directories, type OfflineIo, replayAll, withStorage } from '../../datadir/offline.ts';
 import { discardSeed, seedOwnDirectory, writeSeed } from '../../datadir/seed.ts';
+import { countTree } from '../../datadir/zookeeper/count-trail.ts';
 import type { Platform, TestSettings } from '../io.ts';
+import { PreviousTree } from '../previous-tree.ts';
 import type { TakeOverCancelWindow } from './cancel.ts';
 import { createHistory, type HistoryOrigin } from './create-history.ts';
 import type { TakeOverSnapshotStager } from './stage.ts';
-import { countStoredTree } from './tree-counts.ts';
 
 type SeedIo = Platform & Pick<TestSettings, 'storageSizes'>;
 
@@ -218,4 +221,19 @@ async function whileCurrent<T>({ clock }: SeedIo, { verify }: Offer, task: Promi
     await verify();
   }
   return task;
+}
+
+/** Loads an import to count it, and frees its memory for the tree that the server will serve. */
+async function countStoredTree(
+  io: OfflineIo & Pick<Platform, 'logger' | 'releaseMemory'>,
+  directories: Directories,
+): Promise<TreeCounts> {
+  const loaded = new PreviousTree();
+  const counts = await withStorage(io, directories, null, async (storage) => {
+    const { state } = await replayAll(storage, io);
+    loaded.note(state.tree);
+    return countTree(state.tree);
+  });
+  await loaded.release(io);
+  return counts;
 }

@@ -1,3 +1,4 @@
+import { propertyLine } from '../../../common/base/properties.ts';
 import { type Disk, unlessDiskError } from '../../../common/io/disk.ts';
 import { readPeerNotes } from '../../cluster/admission/peer-notes.ts';
 import type { ServerConfig } from '../../config/server-config.ts';
@@ -6,6 +7,7 @@ import type { Directories } from '../../datadir/offline.ts';
 import { readRescueMarkers } from '../../datadir/rescue-in-place.ts';
 import { readSeedMarker, type SeedMarker } from '../../datadir/seed.ts';
 import { isSettingAside } from '../../datadir/set-aside.ts';
+import { unusable } from '../../datadir/unusable.ts';
 import { zooKeeperDirectories } from '../../datadir/zookeeper/directory.ts';
 import { readRecord } from '../../datadir/zookeeper/export-record.ts';
 import { findMisplacedData, type MisplacedData } from '../../datadir/zookeeper/misplaced.ts';
@@ -27,7 +29,6 @@ import { isFormatted } from '../../storage/superblock/superblock.ts';
 import type { Platform } from '../io.ts';
 import { isCancellable } from '../seed/cancel.ts';
 import { type FencedEnd, readFencedEnd } from '../seed/late-writes.ts';
-import { latin1DataError } from './latin1-data.ts';
 import { misplacedLinkError, temporaryTakeOverError } from './volumes.ts';
 
 /** What a start finds in the data directory. ../README.md describes each file. */
@@ -185,4 +186,31 @@ async function allOf<T extends object>(reads: T): Promise<{ [K in keyof T]: Awai
   const fields: [string, unknown][] = [];
   for (const [name, read] of Object.entries(reads)) fields.push([name, await read]);
   return Object.fromEntries(fields) as { [K in keyof T]: Awaited<T[K]> };
+}
+
+/**
+ * Why a new tree, empty or taken over, would miss data: ZooKeeper has read another directory's name
+ * from the same configuration. Null if it would not.
+ */
+async function latin1DataError(
+  disk: Disk,
+  config: Pick<ServerConfig, 'dataDir' | 'dataLogDir' | 'latin1Directories'>,
+): Promise<StorageError | null> {
+  const lines = new Map<string, string>();
+  for (const { key, path } of config.latin1Directories) {
+    // The system may not allow such a name, or one of that length.
+    const id = await unlessDiskError(disk.idOf(path), 'OTHER');
+    // A link makes both names work.
+    if (id === null || id === (await disk.idOf(config[key]))) continue;
+    const { files, fence } = await findZooKeeperData(disk, { dataDir: path, dataLogDir: path });
+    if (files.length === 0 && fence === null) continue;
+    // Quoll would trim a no-break space at the end of a value.
+    if (!lines.has(key)) lines.set(key, propertyLine(key, path.replace(/\s$/, '$&/')));
+  }
+  if (lines.size === 0) return null;
+  return unusable(
+    config.dataDir,
+    `ZooKeeper reads zoo.cfg as Latin-1, and has its data in another directory than Quoll's ${[...lines.keys()].join(' and ')}`,
+    `To use that data, write "${[...lines.values()].join('" and "')}" in zoo.cfg, which both read alike. To start without it, move that data away`,
+  );
 }

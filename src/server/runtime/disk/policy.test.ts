@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { SimClock } from '../../../common/io/memory/clock.ts';
 import { DiskWriteQueue } from '../../replica/pipeline/writes.ts';
-import { slowDiskConditions } from './slow-disk.ts';
+import { slowDiskConditions } from './policy.ts';
 
 /** A disk that has been fast and busy for 20 s. A turn of the event loop takes `turnMs`. */
 function busyDisk(turnMs = 1) {
