@@ -118,3 +118,7 @@ function canAuthenticate(config: ServerConfig, scheme: string): boolean {
   if (scheme === 'x509') return clientTls !== null && clientTls.clientAuth !== 'none';
   return scheme === 'world' || scheme === 'ip';
 }
+
+export function takesOver({ takeOver, join }: ServerConfig): boolean {
+  return takeOver !== 'false' && join.addresses.length === 0;
+}

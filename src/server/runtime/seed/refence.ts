@@ -16,9 +16,9 @@ import { findZooKeeperData } from '../../storage/directory/inventory.ts';
 import { fencePath, readFence, writeFence } from '../../storage/directory/zookeeper-fence.ts';
 import type { ClientListener } from '../client-listener.ts';
 import type { Platform } from '../io.ts';
-import { takesOver } from '../startup/plan.ts';
 import { withQuollStopped } from './cancel.ts';
 import { writeFencedEnd } from './late-writes.ts';
+import { takesOver } from './preflight.ts';
 import { bindClientPorts } from './running-zookeeper-detector.ts';
 
 type FenceIo = Pick<Platform, 'disk' | 'checksums' | 'logger'>;

@@ -21,18 +21,13 @@ import type { PreviousTree } from '../previous-tree.ts';
 import type { Offer } from '../seed/bootstrap.ts';
 import { TakeOverCancelWindow } from '../seed/cancel.ts';
 import { LateZooKeeperWriteDetector } from '../seed/late-writes.ts';
+import { takesOver } from '../seed/preflight.ts';
 import { fenceReplacedZooKeeper } from '../seed/refence.ts';
 import { completeTakeOver, takeOver } from '../seed/take-over.ts';
 import type { Carried } from './carried.ts';
 import { historyOf } from './history.ts';
 import { type DirectoryContents, inspectDirectory } from './inspect.ts';
-import {
-  type DataSource,
-  noZooKeeperDataError,
-  type RolePlan,
-  type StartRefusal,
-  takesOver,
-} from './plan.ts';
+import { type DataSource, noZooKeeperDataError, type RolePlan, type StartRefusal } from './plan.ts';
 import { type HistoryPlan, planHistory } from './plan-history.ts';
 import { warnOfStrayData } from './stray-data.ts';
 

@@ -11,7 +11,7 @@ import { unfinishedError } from '../../storage/directory/unfinished.ts';
 import { orphanError, zooKeeperDataError } from '../../storage/directory/unloaded-data.ts';
 import type { StorageError } from '../../storage/errors.ts';
 import { pathsOf } from '../../storage/files.ts';
-import { twoHistoriesError } from '../seed/preflight.ts';
+import { takesOver, twoHistoriesError } from '../seed/preflight.ts';
 import type { DirectoryContents } from './inspect.ts';
 
 export type RolePlan =
@@ -96,10 +96,6 @@ export function noZooKeeperDataError(
       : 'If this is a first installation, set quoll.firstInstall=true on every server';
   const advice = `${describeMisplaced(misplaced)}. ${firstInstall}`;
   return unusable(dataDir, 'directory contains no ZooKeeper data to take over', advice);
-}
-
-export function takesOver({ takeOver, join }: ServerConfig): boolean {
-  return takeOver !== 'false' && join.addresses.length === 0;
 }
 
 function planSource(
