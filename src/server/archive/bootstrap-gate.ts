@@ -36,7 +36,7 @@ import { findHidden, hiddenText, overwrittenText } from './hidden.ts';
 import type { ArchivedHistory } from './history.ts';
 import { WRITER_ID_BYTES } from './names.ts';
 import type { ArchiveObjects } from './objects.ts';
-import { FULL_PAGE_NAMES, type OpenArchiveIo, openArchive } from './open.ts';
+import { type OpenArchiveIo, openArchive } from './open.ts';
 import { RetryingStore } from './retrying-store.ts';
 import { ARCHIVE_TUNING, restAfterListingMs } from './tuning.ts';
 import { isUnused } from './unused.ts';
@@ -233,7 +233,7 @@ export class BootstrapGate implements CreationGate {
     let isLong = false;
     this.listings++;
     try {
-      this.objects ??= openArchive(config.archive, config, io, FULL_PAGE_NAMES);
+      this.objects ??= openArchive(config.archive, config, io);
       const archive = await Archive.read(this.objects, io.clock.wallMs());
       view = archive.candidates.map(({ cluster, head }) => ({ cluster, slot: head.slot }));
       isLong = restAfterListingMs(archive.objectCount, io.archiveTuning ?? ARCHIVE_TUNING) > 0;

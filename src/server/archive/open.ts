@@ -10,15 +10,11 @@ import { type ArchiveIo, ArchiveObjects, NO_ENCRYPTION } from './objects.ts';
 
 export interface OpenArchiveIo extends ArchiveIo, Pick<BasicIo, 'clock' | 'disk' | 'logger'> {
   /** Absent: the archive can only be a directory. */
-  readonly openS3?: (location: S3Location, pageNames: number) => ObjectStore;
+  readonly openS3?: (location: S3Location) => ObjectStore;
   /** Set if the archive is encrypted. */
   readonly archiveKeys?: KeyFile;
 }
 
-/** The AWS SDK blocks the event loop while it decodes a page, for about 10 ms at this size. */
-const SHORT_PAGE_NAMES = 250;
-/** The most that Amazon S3 returns. A server without clients needs fewer requests with it. */
-export const FULL_PAGE_NAMES = 1_000;
 const LONG_LISTING_NAMES = 100_000;
 const PROGRESS_EVERY_MS = 30_000;
 
@@ -44,11 +40,10 @@ export function openArchive(
   { location }: ArchiveConfig,
   { dataDir, dataLogDir }: ServerConfig,
   io: OpenArchiveIo,
-  pageNames: number = SHORT_PAGE_NAMES,
 ): ArchiveObjects {
   const store =
     location.kind === 's3'
-      ? io.openS3?.(location, pageNames)
+      ? io.openS3?.(location)
       : new DirectoryStore(io.disk, location.path, [dataDir, dataLogDir]);
   if (store === undefined) throw new Error('quoll.archive.url: S3 is not available in this server');
   const progress = new LogRateLimiter(io.clock, PROGRESS_EVERY_MS);

@@ -34,7 +34,7 @@ export interface Platform extends BasicIo {
   /** Absent: nothing can be encrypted. */
   readonly ciphers?: Ciphers;
   /** Absent: the archive can only be a directory. */
-  readonly openS3?: (location: S3Location, pageNames: number) => ObjectStore;
+  readonly openS3?: (location: S3Location) => ObjectStore;
   /** Absent: the archive does not record this machine. */
   readonly hostName?: string;
   /** For commands in advice. Absent: the platform has no numeric user ids. */

@@ -1,7 +1,8 @@
 import { Readable } from 'node:stream';
 import { ListObjectsV2Command, ListObjectVersionsCommand, S3Client } from '@aws-sdk/client-s3';
 import { expect, it } from 'vitest';
-import { readNamePage, readVersionPage } from './s3-listing.ts';
+import { readNamePage } from './s3-listing.ts';
+import { readVersionPage } from './s3-versions.ts';
 
 const DATE = '2026-03-01T12:00:00.000Z';
 const DATE_MS = Date.parse(DATE);
@@ -51,9 +52,22 @@ it.each([
   });
 });
 
-it.each(['0001-01-01T00:00:00Z', '1970-01-01T00:00:00Z'])(
-  'takes no age from the date %j',
-  async (date) => {
-    expect((await namesIn(row('Contents', 'a', date))).storedMs).toEqual([undefined]);
-  },
-);
+it('reads a row with an attribute, and none in a comment', async () => {
+  const [a, b] = [row('Contents', 'a'), row('Contents', 'b')];
+  expect((await namesIn(a.replace('>', ' xmlns="">') + b)).names).toEqual(['a', 'b']);
+  expect((await namesIn(`<!-- ${a} -->${b}`)).names).toEqual(['b']);
+});
+
+it('reads an escaped version id', async () => {
+  expect((await versionsIn(row('Version', 'a', DATE, '1&#43;')))?.versions[0]?.id).toBe('1+');
+});
+
+it.each([
+  '',
+  '0001-01-01T00:00:00Z',
+  '1970-01-01T00:00:00Z',
+  '2026-03-01T12:00:00',
+  new Date(DATE).toUTCString(),
+])('takes no age from the date %j', async (date) => {
+  expect((await namesIn(row('Contents', 'a', date))).storedMs).toEqual([undefined]);
+});

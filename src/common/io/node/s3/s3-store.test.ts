@@ -101,7 +101,7 @@ describe('a redirect', () => {
     const { stores, regions } = await amazon((region) => (region === HOME ? undefined : redirect));
     const info = vi.fn();
     const open = s3Opener({ info });
-    const [store, other] = [open(LOCATION, 1), open(LOCATION, 1)];
+    const [store, other] = [open(LOCATION), open(LOCATION)];
     stores.push(store, other);
     await Promise.all([put(store), store.list('v1').next(), store.get('key')]);
     const earlier = regions().length;
@@ -127,12 +127,6 @@ describe('a redirect', () => {
     await expect(put(open({ region: 'r' }))).rejects.toThrow('PermanentRedirect');
     expect(regions()).toEqual(['r', 'rx']);
   });
-});
-
-it('asks for pages of the given size', async () => {
-  const { open, requests } = await amazon();
-  await open({}, { pageNames: 7 }).list('v1').next();
-  expect(requests[0]?.url).toContain('max-keys=7');
 });
 
 /**

@@ -17,7 +17,8 @@ import { proxyAgent } from './https-proxy.ts';
 import { RenewingS3Client } from './renewing-s3-client.ts';
 import { S3Download } from './s3-download.ts';
 import { bucketRegionIn, classOf, describeS3Error, statusOf } from './s3-errors.ts';
-import { readNamePage, readVersionPage } from './s3-listing.ts';
+import { readNamePage } from './s3-listing.ts';
+import { readVersionPage } from './s3-versions.ts';
 
 type Sdk = typeof import('@aws-sdk/client-s3');
 interface Request {
@@ -26,8 +27,6 @@ interface Request {
 type Call<T> = (sdk: Sdk, client: S3Client, request: Request) => Promise<T>;
 
 export interface S3StoreOptions {
-  /** The most names in one page of a listing. Absent: the store's limit, which is 1,000 on S3. */
-  readonly pageNames?: number | undefined;
   /** The regions to which buckets have redirected. Stores that share it get only one redirect. */
   readonly bucketRegions?: Map<string, string>;
   readonly onRedirect?: (region: string) => void;
@@ -97,10 +96,9 @@ export class S3Store implements ObjectStore {
   async *list(directory: string, after = ''): AsyncGenerator<NamePage> {
     const { Bucket, Key: Prefix } = this.address(`${directory}/`);
     const StartAfter = after === '' ? undefined : Prefix + after;
-    const MaxKeys = this.options.pageNames;
     let ContinuationToken: string | undefined;
     do {
-      const input = { Bucket, Prefix, Delimiter: '/', StartAfter, MaxKeys, ContinuationToken };
+      const input = { Bucket, Prefix, Delimiter: '/', StartAfter, ContinuationToken };
       const page = await this.call('list', directory, (sdk, client, request) =>
         readNamePage(client, new sdk.ListObjectsV2Command(input), request),
       );
@@ -213,14 +211,14 @@ export class S3Store implements ObjectStore {
 }
 
 /** Opens the stores of one server, which log their events and learn from each other's redirects. */
-export function s3Opener(logger: Logger): (location: S3Location, pageNames: number) => S3Store {
+export function s3Opener(logger: Logger): (location: S3Location) => S3Store {
   const shared: S3StoreOptions = {
     bucketRegions: new Map(),
     onRedirect: (region) =>
       logger.info({ region }, 'the bucket is in another region; set quoll.archive.region to it'),
     onRenewalFailure: (reason) => logger.warn({ reason }, 'cannot renew the AWS credentials'),
   };
-  return (location, pageNames) => new S3Store(location, { ...shared, pageNames });
+  return (location) => new S3Store(location, shared);
 }
 
 async function openClient(
