@@ -7,6 +7,8 @@ import { REFUSAL_WARNINGS, type RefusalCode, ROUTINE_REFUSALS } from './reasons.
 export const LOG_EVERY_MS = 60_000;
 /** The causes, and the callers, of one reason that have a rate of their own within that time. */
 export const RATES_MAX = 200;
+/** The same for the addresses of callers without a name, which may all be refused at once. */
+export const ADDRESSES_MAX = 10;
 
 const MESSAGES = { ...REFUSAL_WARNINGS, ...ROUTINE_REFUSALS };
 
@@ -25,7 +27,7 @@ export class RefusalLog {
 
   /**
    * `from` is the address of the other side. `fields` must hold nothing from the caller that could
-   * be a secret. Each `cause` has a rate of its own, and so has each `caller` that is named.
+   * be a secret. Each `cause` has a rate of its own for each address and named `caller`.
    */
   note(
     code: RefusalCode,
@@ -35,7 +37,7 @@ export class RefusalLog {
     caller = '',
   ): void {
     const rates = this.rates.get(code) ?? this.addRates(code);
-    const own = caller === '' ? undefined : rates.callers.find(`${cause} ${from} ${caller}`);
+    const own = rates[caller === '' ? 'addresses' : 'callers'].find(`${cause} ${from} ${caller}`);
     const unsaid = (own ?? rates.causes.find(cause) ?? rates.rest).ask();
     if (unsaid === null) return;
     const level = code in REFUSAL_WARNINGS ? 'warn' : 'info';
@@ -44,8 +46,12 @@ export class RefusalLog {
 
   private addRates(code: RefusalCode): ReasonRates {
     const { clock } = this;
-    const rest = new LogRateLimiter(clock, LOG_EVERY_MS);
-    const rates = { callers: new KeyedRates(clock), causes: new KeyedRates(clock), rest };
+    const rates = {
+      callers: new KeyedRates(clock, RATES_MAX),
+      addresses: new KeyedRates(clock, ADDRESSES_MAX),
+      causes: new KeyedRates(clock, RATES_MAX),
+      rest: new LogRateLimiter(clock, LOG_EVERY_MS),
+    };
     this.rates.set(code, rates);
     return rates;
   }
@@ -59,6 +65,7 @@ function causeIn({ reason }: LogFields): string {
 /** A refusal takes the first of these that has room for it. */
 interface ReasonRates {
   readonly callers: KeyedRates;
+  readonly addresses: KeyedRates;
   readonly causes: KeyedRates;
   readonly rest: LogRateLimiter;
 }
@@ -66,11 +73,13 @@ interface ReasonRates {
 /** A rate for each key. Callers can cause any number of keys, so it starts over when it is full. */
 class KeyedRates {
   private readonly clock: MonotonicClock;
+  private readonly keysMax: number;
   private readonly limiters = new Map<string, LogRateLimiter>();
   private sinceMs = 0;
 
-  constructor(clock: MonotonicClock) {
+  constructor(clock: MonotonicClock, keysMax: number) {
     this.clock = clock;
+    this.keysMax = keysMax;
   }
 
   /** Undefined if there is no room for another key yet. */
@@ -78,7 +87,7 @@ class KeyedRates {
     const { clock, limiters } = this;
     const known = limiters.get(key);
     if (known !== undefined) return known;
-    if (limiters.size >= RATES_MAX) {
+    if (limiters.size >= this.keysMax) {
       if (clock.monotonicMs() - this.sinceMs < LOG_EVERY_MS) return undefined;
       limiters.clear();
     }

@@ -34,7 +34,8 @@ it('each member warns of a client that is ahead of the ensemble, and has a note 
   const request = connectRequest({ lastZxidSeen: zxidOf(site, 1) + 2 ** 32 });
   for (const id of [...ALL, ...ALL]) await call(site, id, CLIENT_PORT, request);
   await site.wait(1);
-  for (const id of ALL) expect(site.count(`s${id} ${AHEAD}`)).toBe(1);
+  // Each call comes from another address.
+  for (const id of ALL) expect(site.count(`s${id} ${AHEAD}`)).toBe(2);
   for (const id of ALL) expect(site.reasons(id)).toEqual(['client-ahead']);
   await site.wait(120);
   for (const id of ALL) expect(site.reasons(id)).toEqual([]);
