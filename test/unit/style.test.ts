@@ -277,6 +277,7 @@ describe('style', () => {
       'cli/migration/debian/move-directory',
       'server/datadir/set-aside',
       'server/datadir/zookeeper/install',
+      'server/runtime/hand-back/record',
       'server/storage/recovery/loss',
       'server/storage/snapshots/snapshots',
       'server/storage/directory/zookeeper-fence',

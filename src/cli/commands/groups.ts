@@ -10,7 +10,7 @@ export const GROUPS: Readonly<Record<string, string>> = {
   'Back up and inspect:': 'backup archive log check',
   'Recover:': 'undo replace recover restore resolve',
   'Migrate from and to ZooKeeper:':
-    'preflight cutover cancel-take-over move-from-debian import export install-export',
+    'preflight cutover cancel-take-over move-from-debian hand-back import export install-export',
   'Other commands:': 'version completion help',
 };
 

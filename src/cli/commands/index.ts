@@ -15,6 +15,7 @@ import { registerEnsemble } from './ensemble.ts';
 import { registerExplain } from './explain.ts';
 import { registerExport } from './export.ts';
 import { registerFourLetterWord } from './four-letter-word.ts';
+import { registerHandBack } from './hand-back.ts';
 import { registerImport } from './import.ts';
 import { registerInstallExport } from './install-export.ts';
 import { registerLock } from './lock.ts';
@@ -64,6 +65,7 @@ export const COMMANDS: readonly ((program: Command, context: CommandContext) => 
   registerCancelTakeOver,
   registerMoveFromDebian,
   registerCerts,
+  registerHandBack,
   registerImport,
   registerExport,
   registerInstallExport,

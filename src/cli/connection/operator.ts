@@ -24,7 +24,13 @@ const POLL_MS = 200;
 /** A server that restarts in place closes its connections, but not for longer than this. */
 const SILENCE_MS_MAX = 15_000;
 /** The server first asks its peers and its archive, each of which may be slow or silent. */
-const COMPARING: readonly string[] = ['plan-recovery', 'recover', 'resolve'];
+const COMPARING: readonly string[] = [
+  'plan-recovery',
+  'recover',
+  'resolve',
+  'check-hand-back',
+  'hand-back',
+];
 const COMPARING_MS_MAX = 30_000;
 
 /** The requests that change something, each with the command that shows its outcome. */
@@ -33,6 +39,8 @@ const OUTCOME_CHECKS: Partial<Record<OperatorCommand['command'], string>> = {
   'end-session': 'sessions',
   'begin-archive': 'status',
   'transfer-leadership': 'status',
+  'hand-back': 'status',
+  'cancel-hand-back': 'status',
   recover: 'status',
   resolve: 'status',
 };

@@ -4,18 +4,18 @@ import { listIfThere, pathsOf, removeIfThere } from '../storage/files.ts';
 import type { Directories } from './offline.ts';
 import { unusable } from './unusable.ts';
 
-const NAME = 'exported';
+export const EXPORTED_NAME = 'exported';
 const TEXT = 'This data was exported to ZooKeeper. This file keeps Quoll from starting on it.\n';
 /** ZooKeeper's `dataDir` and `dataLogDir`, each on a line. */
 const INSTALLATION = 'export-installed';
 
 /** Keeps a restarted Quoll from serving a second history next to ZooKeeper's. */
 export function markExported(disk: Disk, dataDir: string): Promise<void> {
-  return writeMarker(disk, pathsOf(dataDir).own, NAME, TEXT);
+  return writeMarker(disk, pathsOf(dataDir).own, EXPORTED_NAME, TEXT);
 }
 
 export async function isExported(disk: Disk, dataDir: string): Promise<boolean> {
-  return (await listIfThere(disk, pathsOf(dataDir).own)).includes(NAME);
+  return (await listIfThere(disk, pathsOf(dataDir).own)).includes(EXPORTED_NAME);
 }
 
 export function installationPath(dataDir: string): string {
@@ -51,6 +51,6 @@ export function exportedError(dataDir: string): Error {
   return unusable(
     dataDir,
     'the data was exported to ZooKeeper, which may have newer writes',
-    `List them with "quoll log" on ZooKeeper's dataDir. To serve it anyway, stop ZooKeeper and remove ${own}/${NAME}. To take over again, move the "quoll" directories away`,
+    `List them with "quoll log" on ZooKeeper's dataDir. To serve it anyway, stop ZooKeeper and remove ${own}/${EXPORTED_NAME}. To take over again, move the "quoll" directories away`,
   );
 }

@@ -80,6 +80,7 @@ export class Replica {
   private readonly groupCommit: GroupCommit;
   readonly commands: CommandEncoder;
   private readonly proposer: Proposer;
+  private holdsProposals = false;
   readonly digests: DigestCheck;
   readonly relay: ObserverRelay;
   private readonly forwarder: Forwarder;
@@ -546,6 +547,12 @@ export class Replica {
     return isAsked;
   }
 
+  /** While it holds, the replica proposes nothing as a leader but its opening. Writes wait. */
+  holdProposals(holds: boolean): void {
+    this.holdsProposals = holds;
+    this.turn.wake();
+  }
+
   /** Calls back once everything submitted so far has been applied and nothing is in flight. */
   whenIdle(task: () => void): void {
     this.onIdle = task;
@@ -579,6 +586,7 @@ export class Replica {
   private propose(): void {
     // Diverged states must not drift further apart. A new leader still proposes its opening.
     if (this.digests.isDisputed && this.isLeading) return;
+    if (this.holdsProposals && this.isLeading) return;
     const { proposer, writes } = this;
     const hasProposed = proposer.propose(writes.isIdle, writes.pendingBytes);
     if (hasProposed && proposer.hasFullBatch) this.turn.wake();

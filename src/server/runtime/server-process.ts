@@ -18,11 +18,13 @@ import type { ServerConfig } from '../config/server-config.ts';
 import type { Expiring } from '../replica/leader-duties.ts';
 import { SaslService } from '../security/sasl/service.ts';
 import { ClientListener } from './client-listener.ts';
+import { HandBack } from './hand-back/hand-back.ts';
 import type { ReplicaInstance } from './instance/replica-instance.ts';
 import type { Io } from './io.ts';
 import { clientCommands } from './operator/clients.ts';
 import { ConnectionShedder } from './operator/connection-shedder.ts';
 import { OperatorDispatcher } from './operator/dispatcher.ts';
+import { handBackCommands } from './operator/hand-back-commands.ts';
 import { LineageCommands } from './operator/lineage-commands.ts';
 import { serverCommands } from './operator/server-commands.ts';
 import { PreviousTree } from './previous-tree.ts';
@@ -67,6 +69,7 @@ export class ServerProcess implements RunningServer {
   private readonly status: ProcessStatus;
   private readonly listener: ClientListener;
   private readonly lineage: LineageCommands;
+  private readonly handBack: HandBack;
   private readonly ending = new AbortController();
   private readonly scope = new Scope();
   private readonly logPin: LogPinClient;
@@ -95,8 +98,10 @@ export class ServerProcess implements RunningServer {
     this.listener = new ClientListener(config, io, this.status, (text, caller) =>
       dispatcher.answer(text, caller),
     );
+    this.handBack = new HandBack(io, this.status);
     const dispatcher: OperatorDispatcher = new OperatorDispatcher(config, io, {
       ...this.lineage.table,
+      ...handBackCommands(this.handBack),
       ...new ConnectionShedder(io, this.status).table,
       ...clientCommands(this.status),
       ...serverCommands(this.status, () => this.instance?.connected.member?.leaderTransfer ?? null),
@@ -140,6 +145,8 @@ export class ServerProcess implements RunningServer {
       const started = this.startRole(this.io);
       this.starting = started.catch(() => {});
       await started;
+      // A hand-back has ended the process in place of a start.
+      if (this.current === null && this.ending.signal.aborted) return;
       this.listener.announce();
       this.io.audit?.start();
       this.closeOnFailure();
@@ -226,7 +233,16 @@ export class ServerProcess implements RunningServer {
     config = this.config,
     carried: Carried | null = null,
   ): Promise<void> {
-    const { status, listener, logPin, previousTree } = this;
+    const { status, listener, logPin, previousTree, handBack } = this;
+    const openHttp = async (): Promise<void> => {
+      this.httpOpened ??= io.http?.open(status);
+      await this.httpOpened;
+    };
+    const mayStart = await handBack.mayStart(io, async () => {
+      await listener.ensureOpen();
+      await Promise.all([listener.writeLocalAccess(), openHttp(), previousTree.release(io)]);
+    });
+    if (!mayStart) return this.end(null);
     this.current = await startRole(
       config,
       io,
@@ -236,10 +252,8 @@ export class ServerProcess implements RunningServer {
         logPin,
         previousTree,
         lineage: this.lineage,
-        openHttp: async () => {
-          this.httpOpened ??= io.http?.open(status);
-          await this.httpOpened;
-        },
+        handBack,
+        openHttp,
         onFatal: (error) => this.end(error),
         closeWith: (error) => void this.closeWith(error),
         onStartOver: (request, quiesced) => this.restart(request, quiesced),

@@ -73,6 +73,8 @@ export const FrameType = {
   clientsReport: 53,
   transfer: 60,
   transferReply: 61,
+  handBack: 62,
+  handBackReply: 63,
   voterReport: 70,
   archived: 80,
 } as const;

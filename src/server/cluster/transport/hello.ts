@@ -44,6 +44,10 @@ export const Purpose = {
   credentialsChanged: 26,
   /** The receiver of a snapshot asks its sender to keep the log after it. */
   logPin: 27,
+  /** The member that has `quoll hand-back` asks another to check itself, to hold or to stop. */
+  handBack: 28,
+  /** The participants of a hand-back tell each other how far they are. */
+  handBackReports: 29,
 } as const;
 
 /** The `toServerId` of a joining observer that knows an address but no server id. */

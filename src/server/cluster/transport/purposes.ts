@@ -32,7 +32,13 @@ export interface PurposeTraits extends Partial<ReplyTraits> {
 
 type PurposeName = keyof typeof Purpose;
 type WithoutReply = 'messages' | 'observing' | 'fetch' | 'logPin';
-export type OperatorQuestion = 'voterReport' | 'sessions' | 'clients' | 'transfer';
+export type OperatorQuestion =
+  | 'voterReport'
+  | 'sessions'
+  | 'clients'
+  | 'transfer'
+  | 'handBack'
+  | 'handBackReports';
 type Table = Record<PurposeName, PurposeTraits> &
   Record<Exclude<PurposeName, WithoutReply>, ReplyTraits> &
   Record<OperatorQuestion, { readonly openMsMax: number }>;
@@ -122,6 +128,26 @@ export const PURPOSES: Readonly<Table> = {
     replyType: FrameType.transferReply,
     timeoutMs: 1_500,
     openMsMax: 1_500,
+  },
+  handBack: {
+    caller: 'member',
+    carriesData: false,
+    requestType: FrameType.handBack,
+    replyType: FrameType.handBackReply,
+    isLong: true,
+    timeoutMs: 3_000,
+    openMsMax: 3_000,
+  },
+  // A stopped member has no connection by which to verify it. It proves itself by the random id of
+  // the run, which it got as a verified member.
+  handBackReports: {
+    caller: 'ensemble',
+    carriesData: false,
+    requestType: FrameType.handBack,
+    replyType: FrameType.handBackReply,
+    isLong: true,
+    timeoutMs: 3_000,
+    openMsMax: 3_000,
   },
 };
 

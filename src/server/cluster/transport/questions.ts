@@ -2,6 +2,7 @@ import { DecodeError, Reader } from '../../../common/base/reader.ts';
 import type { Writer } from '../../../common/base/writer.ts';
 import type { Clock } from '../../../common/io/clock.ts';
 import type { Peer } from '../../../common/io/network.ts';
+import { withResolvers } from '../../../common/io/resolvers.ts';
 import { type FrameStream, FrameType } from './frames.ts';
 import { Purpose } from './hello.ts';
 import type { PeerEndpoint } from './listener.ts';
@@ -58,18 +59,26 @@ export class PeerQuestions {
     });
   }
 
-  /** Answers until `stop`. `respond` throws `DecodeError` if the request is malformed. */
+  /**
+   * Answers until `stop`. `respond` throws `DecodeError` if the request is malformed.
+   * `closed` resolves when the connection has ended, which the asker does once it has the reply.
+   */
   answer(
     kind: OperatorQuestion,
-    respond: (request: Reader, from: QuestionSender) => Encode | Promise<Encode>,
+    respond: (
+      request: Reader,
+      from: QuestionSender,
+      closed: Promise<void>,
+    ) => Encode | Promise<Encode>,
   ): void {
     const { requestType, replyType, welcomeHasIdentity, openMsMax } = PURPOSES[kind];
     this.answered.push(kind);
     this.self.listener.serve(Purpose[kind], ({ serverId }, frames) => {
       let expectedType = requestType;
+      const closed = withResolvers<void>();
       const reply = (request: Reader): void => {
         const from = { serverId, remoteAddress: frames.stream.remoteAddress };
-        Promise.resolve(respond(request, from)).then(
+        Promise.resolve(respond(request, from, closed.promise)).then(
           (encode) => {
             send(frames, replyType, encode);
             frames.finish();
@@ -80,13 +89,17 @@ export class PeerQuestions {
       if (requestType === undefined) reply(new Reader());
       else
         send(frames, FrameType.welcome, (to) => welcomeHasIdentity && to.raw(this.self.identity));
+      const cancelTimeout = this.clock.after(openMsMax, () => frames.drop('peer-silent'));
       return {
         onFrame: (type, payload) => {
           if (type !== expectedType) throw new DecodeError(`unexpected frame type ${type}`);
           expectedType = undefined;
           reply(payload);
         },
-        onClose: this.clock.after(openMsMax, () => frames.drop('peer-silent')),
+        onClose: () => {
+          cancelTimeout();
+          closed.resolve();
+        },
       };
     });
   }

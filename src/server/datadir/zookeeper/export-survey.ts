@@ -1,5 +1,7 @@
 /** What of a state ZooKeeper cannot take as it is. An export and its dry run report the same. */
 import { JUTE_MAXBUFFER_DEFAULT } from '../../../common/base/limits.ts';
+import { utf8Decode } from '../../../common/base/utf8.ts';
+import { Writer } from '../../../common/base/writer.ts';
 import type { Secrets } from '../../../common/io/secrets.ts';
 import { kindOf, NodeKind } from '../../../core/state/node-kind.ts';
 import { findPath } from '../../../core/state/policy/subtrees.ts';
@@ -28,6 +30,8 @@ export interface ExportSurvey {
   readonly resumableSessions: number;
   /** JVM flags without which ZooKeeper would misread the data. */
   readonly requiredFlags: readonly string[];
+  /** The first release that knows every kind of znode and quota in the tree. */
+  readonly oldestZooKeeper: string;
   /** Subtrees that an interrupted command has left incomplete. ZooKeeper has no guards. */
   readonly guarded: readonly string[];
   /** The znodes that the export leaves out. */
@@ -48,12 +52,14 @@ export function survey(state: State, secrets: Secrets): ExportSurvey {
   const { tree, zxid } = state;
   const sessions = [...state.sessions.values()];
   const omitted = [...rootQuotaRows(tree)].map((row) => tree.pathString(row));
+  const kinds = kindsIn(tree);
   return {
     zxid,
     znodes: tree.count - omitted.length,
     sessions: sessions.length,
     resumableSessions: sessions.filter((session) => hasDerivedPassword(secrets, session)).length,
-    requiredFlags: requiredFlags(state),
+    requiredFlags: requiredFlags(state, kinds),
+    oldestZooKeeper: oldestZooKeeper(tree, kinds),
     guarded: state.guards.map(({ path }) => path),
     omitted,
     deepPath: deepPath(tree),
@@ -94,17 +100,35 @@ function deepPath(tree: Tree): ExportSurvey['deepPath'] {
   return { levels, start: tree.pathString(row).slice(0, PATH_START_CHARS) };
 }
 
-function requiredFlags(state: State): string[] {
-  const { tree } = state;
-  let hasTtl = false;
-  const largest = largestRecordBytes(state);
+function kindsIn(tree: Tree): Set<number> {
+  const kinds = new Set<number>();
   for (let row = tree.root; row !== 0; row = nextInPreorder(tree, row, tree.root)) {
-    hasTtl ||= kindOf(tree.ownerHigh(row), tree.ownerLow(row)) === NodeKind.ttl;
+    const kind = kindOf(tree.ownerHigh(row), tree.ownerLow(row));
+    if (kind !== NodeKind.persistent) kinds.add(kind);
   }
+  return kinds;
+}
+
+function requiredFlags(state: State, kinds: ReadonlySet<number>): string[] {
+  const largest = largestRecordBytes(state);
   return [
-    ...(hasTtl ? ['-Dzookeeper.extendedTypesEnabled=true'] : []),
+    ...(kinds.has(NodeKind.ttl) ? ['-Dzookeeper.extendedTypesEnabled=true'] : []),
     ...(largest > JUTE_MAXBUFFER_DEFAULT
       ? [`-Djute.maxbuffer=${largest + REQUEST_OVERHEAD_BYTES}`]
       : []),
   ];
+}
+
+/**
+ * ZooKeeper 3.4 takes containers and TTL znodes for the ephemerals of a dead session, and deletes
+ * them. 3.5.5 is the first stable release of its line. Hard quotas came with 3.7.
+ */
+function oldestZooKeeper(tree: Tree, kinds: ReadonlySet<number>): string {
+  const top = findPath(tree, QUOTAS);
+  for (let row = top; row !== 0; row = nextInPreorder(tree, row, top)) {
+    const data = new Writer();
+    tree.writeData(row, data);
+    if (/HardLimit=\d/.test(utf8Decode(data.written(), 0, data.at))) return '3.7';
+  }
+  return kinds.has(NodeKind.container) || kinds.has(NodeKind.ttl) ? '3.5.5' : '3.4';
 }

@@ -1,4 +1,5 @@
 import { hexOf } from '../../../common/base/bytes.ts';
+import type { State } from '../../../core/state/state.ts';
 import { writeMarker } from '../../storage/directory/marker.ts';
 import { refuseUnfinished } from '../../storage/directory/unfinished.ts';
 import { createAtomically, writeAll } from '../../storage/files.ts';
@@ -24,6 +25,8 @@ export interface ExportOptions extends OfflineIo {
   readonly dropPolicy?: boolean;
   /** Allows a source that may lack acknowledged writes. */
   readonly acceptLoss?: boolean;
+  /** Gets the state after the whole log, and may throw to refuse it. */
+  readonly check?: (state: State) => void;
   readonly onProgress?: OnProgress;
 }
 
@@ -59,6 +62,7 @@ async function write(options: ExportOptions, directory: string): Promise<Exporte
   const loaded = await loadStopped(options, from, async (state, _, isCorrupt) => {
     if (isCorrupt && !options.acceptLoss) throw missingWritesError(from.dataDir);
     if (!options.dropPolicy) refusePolicy(state, from.dataDir);
+    options.check?.(state);
     if (fence) await markExported(disk, from.dataDir);
   });
   const { state, zxid, configurationId, ballot, slot, isCorrupt } = loaded;

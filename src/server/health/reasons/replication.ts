@@ -1,4 +1,4 @@
-import { DISCONNECTS, NOT_SERVING, NOTE, type Row, WARNING } from './row.ts';
+import { DISCONNECTS, LEADERLESS, NOT_SERVING, NOTE, type Row, WARNING } from './row.ts';
 
 const CHECK_PEERS =
   'If this lasts, check its log and that it can reach the quorum ports of the voters.';
@@ -24,6 +24,12 @@ export const REPLICATION = {
     ...NOT_SERVING,
     message: 'installing-snapshot',
     advice: `Wait until it has loaded the snapshot of a peer. ${CHECK_START}`,
+  } satisfies Row as Row,
+  'handing-back': {
+    ...LEADERLESS,
+    rulesOutLoss: true,
+    message: 'stopped for a hand-back to ZooKeeper',
+    advice: 'If this lasts, run "quoll hand-back --finish" or "quoll hand-back --cancel".',
   } satisfies Row as Row,
   stopping: {
     ...NOT_SERVING,

@@ -4,6 +4,7 @@ const REPLACE = 'docs/operating/recovery.md#replace-a-lost-disk';
 const GROW = 'docs/operating/reconfigure.md#grow-a-standalone-server-into-an-ensemble';
 const TAKE_OVER = 'docs/migrating/troubleshooting.md';
 const ZOOKEEPER_RUNS = 'docs/migrating/troubleshooting.md#if-zookeeper-keeps-running';
+const INTERRUPTED = 'docs/migrating/go-back.md#if-the-run-is-interrupted';
 const RESTART_TIME = 'docs/internals/server.md#shutdown-and-restart-time';
 const DOES_NOT_START = { severity: 'error', clients: CANNOT_CONNECT } as const;
 const WAITS = { severity: 'warning', clients: CANNOT_CONNECT } as const;
@@ -237,6 +238,31 @@ export const STARTUP: Entries = {
 };
 
 export const MIGRATION: Entries = {
+  'handing-back': {
+    causes:
+      'An operator has run `quoll hand-back`. The server has stopped its replica, and exports its data or waits for the other participants.',
+    see: [INTERRUPTED],
+  },
+  'hand-back-abandoned': {
+    severity: 'warning',
+    title: 'a hand-back to ZooKeeper was given up, and Quoll serves again',
+    steps: ['Fix what the field `reason` names, and run `quoll hand-back` again.'],
+    clients: 'Clients see a disconnect, as in a restart of all servers. No write is lost.',
+    causes:
+      'A member failed, did not answer or could not export, the exports differed, or an operator cancelled the run.',
+    logs: ['hand-back: abandoned'],
+    see: [INTERRUPTED],
+  } satisfies OwnEntry,
+  'export-not-installed': {
+    ...DOES_NOT_START,
+    title: 'a hand-back is complete, but this server could not install its export',
+    steps: [
+      'Fix what the field `error` names. Then run `quoll install-export` with `--from` the directory `quoll/hand-back` in `dataDir`, and start ZooKeeper.',
+    ],
+    causes: "ZooKeeper's directory was full or not writable, or its disk has failed.",
+    logs: ['hand-back: cannot install the export'],
+    see: ['docs/migrating/import-and-export.md#quoll-install-export'],
+  } satisfies OwnEntry,
   'zookeeper-has-run': {
     steps: [
       "Run the `quoll log` command that the error message gives, to list the writes in ZooKeeper's log. Then find the voter that has logged `creating the ensemble`, and note the `zxid` in that message. Quoll already has the writes up to that zxid. Quoll lacks the later writes, so repeat on Quoll any of them that you need.",

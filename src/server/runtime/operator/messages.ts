@@ -8,6 +8,7 @@ import type { EnsembleConflict } from '../../cluster/lineage/service-plan.ts';
 import type { ComparedSide, ConflictSide, Keep } from '../../cluster/lineage/sides.ts';
 import type { PolledMember } from '../../health/ensemble/facts.ts';
 import type { HealthReport } from '../../health/report.ts';
+import type { HandBackChoices, Readiness, RunProgress } from '../hand-back/messages.ts';
 
 /** The JSON of an operator request (`port/accept/operator-request.ts`), without its credentials. */
 export type OperatorCommand =
@@ -21,6 +22,11 @@ export type OperatorCommand =
   | { readonly command: 'sessions'; readonly match: string }
   | { readonly command: 'end-session'; readonly id: string }
   | { readonly command: 'begin-archive' }
+  | ({ readonly command: 'check-hand-back' } & HandBackChoices)
+  /** `confirmed` is the `configurationId` of the check that the operator has seen. */
+  | ({ readonly command: 'hand-back'; readonly confirmed: number } & HandBackChoices)
+  | { readonly command: 'hand-back-progress' }
+  | { readonly command: 'cancel-hand-back' }
   | ({ readonly command: 'plan-recovery' } & RecoveryChoices)
   /** A `to` of null lets the leader choose. */
   | { readonly command: 'transfer-leadership'; readonly to: number | null }
@@ -103,6 +109,11 @@ export interface OperatorResults {
   readonly sessions: SessionList;
   readonly 'end-session': { readonly id: string };
   readonly 'begin-archive': { readonly url: string };
+  readonly 'check-hand-back': Readiness;
+  /** These three are null if the process knows of no run. */
+  readonly 'hand-back': RunProgress | null;
+  readonly 'hand-back-progress': RunProgress | null;
+  readonly 'cancel-hand-back': RunProgress | null;
   readonly 'shed-progress': ShedProgress;
   readonly 'transfer-leadership': Transferred;
 }

@@ -49,6 +49,8 @@ export interface InstallOptions extends OfflineIo {
   readonly zooKeeper: Directories;
   /** Installs whatever this machine has. */
   readonly force: boolean;
+  /** `quoll/exported` exists, and has a hand-back's record, which must stay. */
+  readonly isMarked?: boolean;
   readonly beforeWrite: () => void;
 }
 
@@ -92,14 +94,14 @@ export async function installExport(options: InstallOptions): Promise<Installed>
 
 /** Neither system can start until the last step. */
 async function replaceFiles(
-  { disk, quoll, zooKeeper }: InstallOptions,
+  { disk, quoll, zooKeeper, isMarked }: InstallOptions,
   source: VerifiedExport,
   earlier: Earlier | null,
 ): Promise<string[]> {
   const { dataDir, dataLogDir = dataDir } = zooKeeper;
   const directories = zooKeeperDirectories(dataDir, dataLogDir);
   if ((await disk.idOf(pathsOf(quoll.dataDir).own)) !== null) {
-    await markExported(disk, quoll.dataDir);
+    if (!isMarked) await markExported(disk, quoll.dataDir);
     await recordInstallation(disk, quoll.dataDir, { dataDir, dataLogDir });
   }
   await writeFence(disk, dataLogDir, 'complete');

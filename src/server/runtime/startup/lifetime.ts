@@ -11,6 +11,8 @@ import type { Storage } from '../../storage/storage.ts';
 import type { ClientListener } from '../client-listener.ts';
 import { DataDirectory, type RecoveredData, type ServerIdentity } from '../disk/data-directory.ts';
 import { withPeerSecurity } from '../endpoint/peer-io.ts';
+import type { HandBack } from '../hand-back/hand-back.ts';
+import { runningReplicaOf } from '../hand-back/running-replica.ts';
 import type { Connected, Restarts } from '../instance/peering.ts';
 import { ReplicaCore, type ReplicaCoreOptions } from '../instance/replica-core.ts';
 import { type InstanceHost, ReplicaInstance } from '../instance/replica-instance.ts';
@@ -41,6 +43,7 @@ export interface ProcessParts extends InstanceHost {
   readonly status: ProcessStatus;
   readonly listener: ClientListener;
   readonly lineage: LineageCommands;
+  readonly handBack: HandBack;
   readonly logPin: LogPinClient;
   readonly previousTree: PreviousTree;
   /** Opens the HTTP ports, unless they are open. */
@@ -233,6 +236,10 @@ export class Lifetime {
     const { status } = process;
     this.instance = new ReplicaInstance(core, connected, process);
     await this.instance.open();
+    if (this.role.kind !== 'observer') {
+      const running = runningReplicaOf(core, connected, this.restarts.startOver);
+      core.timers.add(process.handBack.attach(running));
+    }
     status.enter('running');
     // A take-over's source may hold a second tree.
     this.offer = null;
