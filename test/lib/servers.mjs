@@ -131,7 +131,7 @@ async function isServing(server) {
   return connection !== null;
 }
 
-async function waitUntilServing(server, timeoutMs) {
+export async function waitUntilServing(server, timeoutMs) {
   const startedMs = Date.now();
   const deadline = startedMs + timeoutMs;
   while (Date.now() < deadline && server.exit === null) {

@@ -1,29 +1,42 @@
-// Takes over three ZooKeeper servers and goes back, by the commands of the manual. The sessions
-// that return to ZooKeeper were opened on Quoll. `kafka` adds a Kafka broker and a Curator lock,
-// and `plain` a second take-over.
+// Takes over three ZooKeeper servers and goes back, twice, by the scripts of the manual. The
+// sessions that return to ZooKeeper were opened on Quoll. `kafka` adds a Kafka broker and a Curator
+// lock, and `plain` a third round that goes back from stopped servers.
 // Usage: node test/take-over/drill.mjs [plain] [kafka]
 import assert from 'node:assert/strict';
-import { appendFileSync, mkdirSync } from 'node:fs';
+import { once } from 'node:events';
+import { appendFileSync, cpSync, mkdirSync, writeFileSync } from 'node:fs';
+import { createServer } from 'node:net';
+import { createInterface } from 'node:readline';
 import { connect } from '../../dist/client.js';
 import { scratchDirectory } from '../lib/builds.mjs';
 import { outputOf, quollBinary } from '../lib/commands.mjs';
 import { assignments } from '../lib/java-peer.mjs';
 import { blocksOf } from '../lib/manual.mjs';
-import { freePort } from '../lib/servers.mjs';
+import { freePort, waitUntilServing } from '../lib/servers.mjs';
 import { ephemeralsBelow, keepWriting, startWorkload, TakeOver } from '../lib/take-over.mjs';
 import { chosenByArguments, removeOnSuccess, test } from '../lib/testing.mjs';
 
 const PAGE = 'docs/migrating/from-zookeeper.md';
+const BACK = 'docs/migrating/go-back.md';
 const [KEY] = blocksOf(PAGE, 'Prepare', 'properties');
 const [PREFLIGHT] = blocksOf(PAGE, 'Prepare');
 const [, SERVE] = /ExecStart=\S+ (.*)/.exec(blocksOf(PAGE, 'Prepare', 'ini')[0]);
-const [DRY_RUN, , EXPORT, INSTALL] = blocksOf(PAGE, 'Go back');
+const [TAKE_OVER] = blocksOf(PAGE, 'Take over');
 const [MOVE_AWAY] = blocksOf(PAGE, 'Take over again');
+const [DRY_RUN] = blocksOf(BACK, 'Check');
+const [GO_BACK] = blocksOf(BACK, 'Hand back');
+const [, EXPORT, INSTALL] = blocksOf(BACK, 'Go back from stopped servers');
 
-/**
- * The command line that runs a block on one machine. All machines share this file system and this
- * user, and the drill starts and stops the servers in place of systemd.
- */
+/** Stands in for ssh. The drill runs the command, and answers with its exit code and output. */
+const SSH = `#!/bin/bash
+exec 3<>/dev/tcp/127.0.0.1/$DRILL_PORT
+printf '%s\\n' "$*" >&3
+read -r code <&3
+cat <&3
+exit "$code"
+`;
+
+/** The command line that runs a block on one machine. All share this file system and this user. */
 function onMachine({ configPath, dataDirectory }, block, chosen) {
   const script = block
     .replace('runuser -u zookeeper -- ', '')
@@ -31,7 +44,7 @@ function onMachine({ configPath, dataDirectory }, block, chosen) {
     .replace('scp -r USER@zk1:/var/lib/zookeeper', `cp -r ${chosen?.dataDirectory}`)
     .replaceAll('/var/lib/zookeeper', dataDirectory)
     .replace(/^ *quoll /m, `exec ${process.execPath} ${quollBinary} `);
-  assert.doesNotMatch(script, /\b(scp|ssh)\b/, 'the drill must contact no other machine');
+  assert.doesNotMatch(script, /\b(scp|ssh|systemctl)\b/, 'the drill must stay in its directory');
   return ['bash', '-ec', script];
 }
 
@@ -40,23 +53,54 @@ function run(machine, block, chosen) {
   return outputOf(shell, args);
 }
 
-async function timed(steps) {
+/** The drill's servers in place of systemd's. As there, a start does not wait for the service. */
+const SYSTEMCTL = {
+  'daemon-reload': () => {},
+  'is-active quoll': (_, { quoll }) => assert.equal(quoll.exit, null),
+  'disable --now zookeeper': (_, { zooKeeper }) => zooKeeper.stop(),
+  'disable --now quoll': (_, { quoll }) => quoll.stop(),
+  'enable --now zookeeper': (site, machine) => site.startZooKeeper(machine, false),
+  'enable --now quoll': async (site, machine) => {
+    const options = { kind: 'quoll', wrapper: onMachine(machine, SERVE), wait: false };
+    machine.quoll = await site.ensemble.start(machine.id, options);
+  },
+};
+
+async function answerSsh(site, line) {
+  const [, id, commands] = /^root@zk(\d) (.*)$/.exec(line);
+  const machine = site.ensemble.member(Number(id));
+  let output = '';
+  for (const command of commands.split(' && ')) {
+    if (command.startsWith('systemctl ')) await SYSTEMCTL[command.slice(10)](site, machine);
+    else output += await run(machine, command);
+  }
+  return output;
+}
+
+/** Runs a script of the manual as it is printed, and waits until all servers accept sessions. */
+async function runScript(site, script) {
+  const bin = `${site.ensemble.directory}/bin`;
+  mkdirSync(bin, { recursive: true });
+  writeFileSync(`${bin}/ssh`, SSH, { mode: 0o755 });
+  const server = createServer(async (socket) => {
+    const [line] = await once(createInterface({ input: socket }), 'line');
+    const reply = answerSsh(site, line).then((output) => `0\n${output}`);
+    socket.end(await reply.catch((error) => `1\n${error.stack}\n`));
+  });
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  const { port } = server.address();
+  const env = { ...process.env, PATH: `${bin}:${process.env.PATH}`, DRILL_PORT: port };
+  // Otherwise the script would find the real one.
+  assert.equal(await outputOf('bash', ['-c', 'command -v ssh'], { env }), `${bin}/ssh\n`);
+  const hosts = site.machines.map(({ id }) => `zk${id}`);
   const startedMs = performance.now();
-  await steps();
+  await outputOf('bash', ['-c', script, 'script', ...hosts], { env }).finally(() => server.close());
+  await site.each((machine) => waitUntilServing(machine.process, 120_000));
   return Math.round(performance.now() - startedMs);
 }
 
-/** This and `goBack` return when all servers accept sessions again. */
-async function takeOver(site) {
-  await site.each(({ zooKeeper }) => zooKeeper.stop());
-  await site.each(async (machine) => {
-    const options = { kind: 'quoll', wrapper: onMachine(machine, SERVE) };
-    machine.quoll = await site.ensemble.start(machine.id, options);
-  });
-}
-
 /** `first` exports first. Returns how many exports it took until all machines accepted one. */
-async function goBack(site, first) {
+async function goBackByHand(site, first) {
   await site.each(({ quoll }) => quoll.stop());
   let count = 0;
   for (let chosen = first; chosen !== undefined; count++) {
@@ -78,23 +122,27 @@ async function goBack(site, first) {
   return count;
 }
 
-/** Takes over again, and goes back past the rehearsal's export, from a server that lags. */
-async function repeat(site) {
-  await site.each(async (machine) => {
-    await assert.rejects(run(machine, INSTALL, site.machines[0]), {
-      stderr: /ZooKeeper is running/,
-    });
+function prepareAgain(site) {
+  return site.each(async (machine) => {
     await assert.rejects(run(machine, PREFLIGHT), { stderr: /the data was exported to ZooKeeper/ });
     for (const dataDirectory of [machine.dataDirectory, `${machine.directory}/log`])
       await run({ dataDirectory }, MOVE_AWAY);
     await run(machine, PREFLIGHT);
   });
-  await takeOver(site);
+}
+
+/** Takes over once more, and goes back past the rehearsal's export, from a server that lags. */
+async function repeatByHand(site) {
   const [lagging, other] = site.machines;
+  const rehearsal = `${lagging.dataDirectory}/quoll/hand-back`;
+  cpSync(rehearsal, `${lagging.dataDirectory}/export`, { recursive: true });
+  await assert.rejects(run(other, INSTALL, lagging), { stderr: /ZooKeeper is running/ });
+  await prepareAgain(site);
+  await runScript(site, TAKE_OVER);
   await lagging.quoll.stop();
   await assert.rejects(run(lagging, INSTALL, lagging), { code: 3, stderr: /another ensemble/ });
   await withClient(`127.0.0.1:${other.port}`, (client) => client.create('/writes/again'));
-  assert((await goBack(site, lagging)) > 1);
+  assert((await goBackByHand(site, lagging)) > 1);
   return 'again';
 }
 
@@ -113,6 +161,7 @@ async function startApplications(site, directory, broker, firstMessage) {
   const writer = keepWriting(client, '/writes');
   await writer.progress();
   return {
+    progress: writer.progress,
     /** Checks that they have their sessions and ephemerals, and stops them. */
     async verifyAndStop() {
       await writer.progress();
@@ -149,18 +198,23 @@ async function drill(t, hasKafka) {
     appendFileSync(machine.configPath, `${KEY.trim()}\n`);
     assert.match(await run(machine, PREFLIGHT), /sessions survive a return(.|\n)*is ready/);
   });
-  const takeOverMs = await timed(() => takeOver(site));
+  const pauses = [await runScript(site, TAKE_OVER)];
   const before = await old.verifyAndStop();
 
   const restarted = await startApplications(site, `${directory}/new`, broker, before.messages);
-  const [first] = site.machines;
   const sessions = hasKafka ? 3 : 1;
-  assert.match(await run(first, DRY_RUN), new RegExp(`will accept: ${sessions} of ${sessions}\\.`));
-  const returnMs = await timed(() => goBack(site, first));
+  assert.match(await run(site.machines[0], DRY_RUN), new RegExp(`be lost: +0 of ${sessions}\\n`));
+  pauses.push(await runScript(site, GO_BACK));
+  await restarted.progress();
+  await prepareAgain(site);
+  for (const script of [TAKE_OVER, GO_BACK]) {
+    pauses.push(await runScript(site, script));
+    await restarted.progress();
+  }
   const after = await restarted.verifyAndStop();
 
   const acknowledged = [...before.names, ...after.names];
-  if (!hasKafka) acknowledged.push(await repeat(site));
+  if (!hasKafka) acknowledged.push(await repeatByHand(site));
   assert.equal(new Set(acknowledged).size, acknowledged.length, 'no sequence number repeats');
   for (const { port } of site.machines) {
     const list = (client) => client.sync('/').then(() => client.getChildren('/writes'));
@@ -172,7 +226,7 @@ async function drill(t, hasKafka) {
   }
   await site.stop();
   const load = `${acknowledged.length} writes, ${after.messages} messages`;
-  t.diagnostic(`${load}; pauses: take-over ${takeOverMs} ms, return ${returnMs} ms`);
+  t.diagnostic(`${load}; take-over, return, take-over, return: ${pauses.join(', ')} ms`);
 }
 
 for (const name of chosenByArguments(['plain', 'kafka'])) {
