@@ -11,6 +11,7 @@ export interface Edit {
 
 export type Scenario =
   | 'take-over'
+  | 'hand-back'
   | 'succession'
   | 'stale-name'
   | 'port-mapping'

@@ -4,6 +4,7 @@ import { runLateUpload, runStopAll } from '../archive/stop-all.test-helper.ts';
 import { drawOptions, type Options } from '../options.ts';
 import { runBadSector } from '../scenarios/bad-sector.test-helper.ts';
 import { runChanges } from '../scenarios/changes.test-helper.ts';
+import { runHandBack } from '../scenarios/hand-back.test-helper.ts';
 import { runRule } from '../scenarios/joining-rules.test-helper.ts';
 import { runLongUse } from '../scenarios/long-use.test-helper.ts';
 import { runOutage } from '../scenarios/outage.test-helper.ts';
@@ -25,6 +26,7 @@ const SCENARIOS: Readonly<
   Record<Exclude<Scenario, 'verdicts'>, (seed: number) => Promise<unknown>>
 > = {
   'take-over': runTakeOver,
+  'hand-back': runHandBack,
   changes: runChanges,
   slow: runSlow,
   'long-use': runLongUse,

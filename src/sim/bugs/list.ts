@@ -6,6 +6,7 @@ import type { PlantedBug } from './bug.ts';
 import { CHANGE_BUGS } from './changes.ts';
 import { CHILD_LIST_BUGS } from './child-lists.ts';
 import { CONSENSUS_BUGS } from './consensus.ts';
+import { HAND_BACK_BUGS } from './hand-back.ts';
 import { MEMBERSHIP_BUGS } from './membership.ts';
 import { REPLICA_BUGS } from './replica.ts';
 import { SESSION_BUGS } from './sessions.ts';
@@ -33,6 +34,7 @@ export const PLANTED_BUGS: readonly PlantedBug[] = [
   ...ACCIDENT_BUGS,
   ...CHANGE_BUGS,
   ...TAKE_OVER_BUGS,
+  ...HAND_BACK_BUGS,
   ...ARCHIVE_BUGS,
   ...BACK_TO_NORMAL_BUGS,
   ...VERDICT_BUGS,
