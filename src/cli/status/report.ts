@@ -42,7 +42,8 @@ export interface StatusReport extends Assessment {
     readonly historyMs: number | null;
     readonly uptimeMs: number | null;
   }[];
-  readonly featureLevel: { readonly level: number } | null;
+  /** `heldBy` is for scripts that read it. No server holds a level back. */
+  readonly featureLevel: { readonly level: number; readonly heldBy: readonly [] } | null;
   /** Null if no server archives. */
   readonly archive: {
     readonly lagMs: number;
@@ -70,7 +71,7 @@ export function reportOf(poll: EnsemblePoll): StatusReport {
     incomplete: missingReportsText(poll),
     members,
     archive: archiveOf(poll),
-    featureLevel: levels.length === 0 ? null : { level: Math.max(...levels) },
+    featureLevel: levels.length === 0 ? null : { level: Math.max(...levels), heldBy: [] },
   };
 }
 
