@@ -106,7 +106,7 @@ const CASES = {
 
     const { code, stdout, stderr } = await handBack(ensemble, 1, '--down', '3', '--yes');
     assert.equal(code, 0, stderr);
-    assert.match(stdout, /start ZooKeeper on servers 1, 2,.*Before server 3.*dynamic observers/s);
+    assert.match(stdout, /start ZooKeeper on servers 1, 2\..*Before server 3.*dynamic observers/s);
     assert.deepEqual(await exitsOf(ensemble, [1, 2]), ['code 0', 'code 0']);
     const zooKeeper = writeConfig(`${moved.directory}/zookeeper`, await freePort(), {});
     const [, local] = /^ +quoll (install-export .*)$/m.exec(stdout);

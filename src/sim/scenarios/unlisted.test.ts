@@ -49,6 +49,8 @@ describe('every purpose of a connection', () => {
     'voterReport',
     'handshakeCheck',
     'credentialsChanged',
+    'handBack',
+    'handBackReports',
   ];
   const WITH_DATA = Object.keys(Purpose).filter((name) => !WITHOUT_DATA.includes(name));
 

@@ -153,6 +153,8 @@ describe('who may call', () => {
     handshakeCheck: 'let in',
     credentialsChanged: 'let in',
     logPin: 'another replica',
+    handBack: 'no member',
+    handBackReports: OTHER_ENSEMBLE,
   };
 
   it.each(Object.keys(Purpose))('checks a stranger who calls for %s', async (name) => {
