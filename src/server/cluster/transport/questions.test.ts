@@ -25,7 +25,7 @@ function setUp() {
     },
     end: () => events.push(`frame ${type} with ${writer.at} bytes`),
     finish: () => events.push('finish'),
-    destroy: () => events.push(`destroy at ${clock.monotonicMs()}`),
+    drop: () => events.push(`destroy at ${clock.monotonicMs()}`),
   };
   return { clock, acceptances, questions, events, frames };
 }
