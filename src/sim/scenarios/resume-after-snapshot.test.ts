@@ -1,6 +1,7 @@
 // A server starts over to install a peer's snapshot. These are the things that it must not forget.
 
 import { expect, it } from 'vitest';
+import { localAccessPath } from '../../server/runtime/local-access.ts';
 import { CLIENT_PORT, SUPER_AUTH } from '../config.ts';
 import type { SimServer } from '../server.ts';
 import { CatchUpTestbed } from './catch-up.test-helper.ts';
@@ -75,6 +76,48 @@ it('a member follows a move that it learns from the snapshot', async () => {
   await scene.catchUp(moved);
   expect(scene.logged(moved, INSTALLS)).toHaveLength(1);
   expect(await openPorts(scene, moved, [2_888, 2_889])).toEqual([2_889]);
+});
+
+it('the local token survives a power failure after the installation', async () => {
+  const setup = { localToken: 'token', messageSizes: { retainBytes: 100_000, chunkBytes: 65_536 } };
+  const scene = await new CatchUpTestbed(['quoll.undoBytes=0'], { setup }).begin(1);
+  const [behind] = scene.followers;
+  await leaveBehind(scene, behind);
+  await scene.catchUp(behind);
+  await scene.wait(15);
+  expect(scene.logged(behind, INSTALLS)).toHaveLength(1);
+  const content = behind.disk.reboot(() => 0).contentOf(localAccessPath('/data'));
+  expect(Buffer.from(content).toString()).toContain('token');
+});
+
+it('a server on a slow link keeps the timeouts that it has raised', async () => {
+  const scene = await ensemble();
+  const [far] = scene.followers;
+  const others = scene.cluster.servers.filter((one) => one !== far).map(({ name }) => name);
+  await leaveBehind(scene, far);
+  scene.network.links.change([far.name], others, { latencyUs: 1_500_000 });
+  scene.network.links.change(others, [far.name], { latencyUs: 1_500_000 });
+  await scene.until(() => scene.logged(far, INSTALLS).length > 0);
+  const installedUs = scene.world.nowUs;
+  await scene.until(() => far.status?.instance?.member?.hasQuorum === true);
+  // Three round trips. With the normal limits, which are shorter than one, it takes 24 s.
+  expect((scene.world.nowUs - installedUs) / 1_000).toBeLessThan(12_000);
+});
+
+it('a voter still looks for a rollback in the log that it started with', async () => {
+  const scene = await ensemble();
+  const [behind] = scene.followers;
+  behind.kill();
+  await scene.write(100);
+  // A leader's log would end the comparison.
+  scene.leader.kill();
+  behind.start();
+  // Only the snapshot may name this peer, so nothing has been saved for it.
+  const compared = () => behind.status?.instance?.member?.endpoint.startState.stateFor(4);
+  await scene.until(() => compared() !== undefined);
+  const atStart = compared();
+  await scene.until(() => scene.logged(behind, INSTALLS).length > 0 && compared() !== undefined);
+  expect(compared()).toEqual(atStart);
 });
 
 /** Server 1 is a successor that refuses clients. The old servers have fallen silent since. */

@@ -16,14 +16,17 @@ interface TimeoutRecord {
   notedMs: number;
 }
 
+/** The timeouts that have happened lately, by name and peer. */
+export type Backoffs = Map<string, TimeoutRecord>;
+
 /**
  * The current limits on this server's connections. A single timeout changes nothing, because the
  * peer has probably failed. Each further one doubles that limit for that peer, up to its maximum.
  */
 export class PeerTimeouts {
   readonly configured: Timeouts;
+  backoffs: Backoffs = new Map();
   private readonly nowMs: () => number;
-  private readonly backoffs = new Map<string, TimeoutRecord>();
 
   constructor(configured: Timeouts, nowMs: () => number) {
     this.configured = configured;

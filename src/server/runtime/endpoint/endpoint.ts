@@ -4,6 +4,7 @@ import type { Scope } from '../../../common/io/scope.ts';
 import type { NamedServer } from '../../../common/protocol/ensemble-text.ts';
 import { PeerPoll, type PollMemory } from '../../cluster/peer-poll.ts';
 import { type PeerEndpoint, PeerListener } from '../../cluster/transport/listener.ts';
+import type { Backoffs } from '../../cluster/transport/peer-timeouts.ts';
 import type { Timeouts } from '../../config/timeouts.ts';
 import type { Io } from '../io.ts';
 import { createPeerIo } from './peer-io.ts';
@@ -19,13 +20,24 @@ export interface Endpoint extends PeerEndpoint {
   readonly unresolvedHosts: ReadonlySet<string>;
 }
 
+/** What an endpoint hands to the next one when the server installs a snapshot. */
+export interface EndpointMemory {
+  /** Peers have verified this id, and would take another for a duplicate's while a link lingers. */
+  readonly process: Uint8Array;
+  readonly polls: PollMemory;
+  readonly backoffs: Backoffs;
+}
+
+export function memoryOf({ process, peerPoll, peerIo }: Endpoint): EndpointMemory {
+  return { process, polls: peerPoll.memory, backoffs: peerIo.timeouts.backoffs };
+}
+
 interface EndpointOptions extends Pick<PeerEndpoint, 'serverId' | 'identity'> {
   readonly timeouts: Timeouts;
   /** The servers that it knows apart from the log. */
   readonly servers: () => readonly NamedServer[];
   readonly isDynamic?: boolean;
-  /** From the endpoint that the server had before it installed a snapshot. */
-  readonly carried?: { readonly process: Uint8Array; readonly polls: PollMemory } | null;
+  readonly carried?: EndpointMemory | null;
 }
 
 /** The caller opens its listener. Everything closes with the scope. */
@@ -34,6 +46,7 @@ export function createEndpoint(io: Io, scope: Scope, options: EndpointOptions): 
   const process = carried?.process ?? io.secrets.randomBytes(16);
   const unresolvedHosts = new Set<string>();
   const plain = createPeerIo(io, scope, timeouts);
+  if (carried) plain.timeouts.backoffs = carried.backoffs;
   const peerIo = { ...plain, network: notingNameFailures(plain.network, unresolvedHosts) };
   // The log pin uses `peerIo` beyond the scope, and must not keep the replica in memory.
   scope.add(() => peerIo.turn.before(ignore));

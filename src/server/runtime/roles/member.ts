@@ -15,6 +15,7 @@ import { bootstrapText, serversInFiles } from '../../cluster/voters.ts';
 import type { EnsembleConfig } from '../../config/server-config.ts';
 import { setAside, UNUSED } from '../../datadir/set-aside.ts';
 import type { RecoveredData, ServerIdentity } from '../disk/data-directory.ts';
+import { memoryOf } from '../endpoint/endpoint.ts';
 import { isOnLoopback } from '../endpoint/quorum-port.ts';
 import type { ReplicaCore } from '../instance/replica-core.ts';
 import { seedMember } from '../seed/bootstrap.ts';
@@ -85,7 +86,7 @@ export async function runMember(life: Lifetime, ensemble: EnsembleConfig): Promi
     peerNotes,
     serverLines,
     logPin: process.logPin,
-    startState: new StartupWatermarks(peerNotes),
+    startState: new StartupWatermarks(peerNotes, life.carried?.member?.startCheck),
     nonMembers: new NonMemberIdentities(),
     firstMembership: genesis && membershipIn(genesis),
   };
@@ -132,10 +133,10 @@ async function serveMember(
   followMembership(core, local, peering.sharing.gossip);
   return {
     carry: () => ({
-      process: member.process,
-      polls: member.peerPoll.memory,
+      ...memoryOf(member),
       member: {
         waitedMs: member.startWait.spentMs,
+        startCheck: member.startState.check,
         lineage: lineage.memory,
         placement: local.placement,
         publication,

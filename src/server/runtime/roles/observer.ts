@@ -11,7 +11,7 @@ import { unusable } from '../../datadir/unusable.ts';
 import { loadOrCreateIdentity } from '../../storage/directory/identity.ts';
 import { entryChecksums } from '../../storage/log/record.ts';
 import type { ServerIdentity } from '../disk/data-directory.ts';
-import { createEndpoint, type Endpoint } from '../endpoint/endpoint.ts';
+import { createEndpoint, type Endpoint, memoryOf } from '../endpoint/endpoint.ts';
 import { isEmpty } from '../startup/history.ts';
 import type { Lifetime, Outcome } from '../startup/lifetime.ts';
 import { type BootstrapResult, persistBootstrap } from './bootstrap.ts';
@@ -83,8 +83,7 @@ export async function runObserver(
     logPin: life.process.logPin,
   });
   await life.serve(core, { ...peering.sharing, peering, member: null, lineage: null });
-  const { process, peerPoll } = endpoint;
-  return { carry: () => ({ process, polls: peerPoll.memory, servers: joined.servers }) };
+  return { carry: () => ({ ...memoryOf(endpoint), servers: joined.servers }) };
 }
 
 /** `clusterId` is set if the directory is already formatted. */

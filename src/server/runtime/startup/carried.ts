@@ -1,8 +1,9 @@
 import type { NamedServer } from '../../../common/protocol/ensemble-text.ts';
+import type { StartCheck } from '../../cluster/admission/startup-watermarks.ts';
 import type { LineageMemory } from '../../cluster/lineage/driver.ts';
-import type { PollMemory } from '../../cluster/peer-poll.ts';
 import type { Placement } from '../../cluster/reconfig/local-config-updater.ts';
 import type { Publication } from '../../cluster/reconfig/published-address.ts';
+import type { EndpointMemory } from '../endpoint/endpoint.ts';
 
 /**
  * What a server takes into its next start when it installs a peer's snapshot. It has been running
@@ -10,16 +11,14 @@ import type { Publication } from '../../cluster/reconfig/published-address.ts';
  *
  * This is plain data. A reference to a running part would keep the old tree in memory.
  */
-export interface Carried {
-  /** Peers have verified this id, and would take another for a duplicate's while a link lingers. */
-  readonly process: Uint8Array;
-  readonly polls: PollMemory;
+export interface Carried extends EndpointMemory {
   /** A dynamic observer has them from its join addresses, which may be down by now. */
   readonly servers?: readonly NamedServer[];
   /** Absent on a dynamic observer. */
   readonly member?: {
     /** See `StartWait`. */
     readonly waitedMs: number;
+    readonly startCheck: StartCheck;
     readonly lineage: LineageMemory;
     readonly placement: Placement;
     readonly publication: Publication;

@@ -204,6 +204,8 @@ export class Lifetime {
 
   /** The last step that may wait. The procedure then builds, connects and serves in one turn. */
   async prepareToServe(storage: Storage): Promise<void> {
+    // A running server has done all this, and must not exit over a client port that it cannot bind.
+    if (this.carried !== null) return;
     const { listener } = this.process;
     await fenceReplacedZooKeeper(this.config, this.io);
     await listener.ensureOpen();
