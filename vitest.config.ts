@@ -38,6 +38,9 @@ const SEEDED = [
   ...(process.env.QUOLL_SEEDED ? testsContaining('/runs.test-helper.ts') : []),
 ];
 
+/** Simulated scenarios that check costs and speed, and take minutes. The release run has them. */
+const LONG = ['src/sim/scenarios/{archive-age,archive-health,full-tree,round-trips,slow}.test.ts'];
+
 /** Tests that start many real servers. `npm run test:servers` runs them. */
 const SERVERS = [
   'src/server/runtime/{deployments,ensemble-keys,gossip,honoured-keys,join}.test.ts',
@@ -137,8 +140,14 @@ export default defineConfig({
           ...LONG_SIMULATIONS,
           name: 'seeded',
           include: SEEDED,
+          exclude: LONG,
           sequence: { groupOrder: 7 },
         },
+      },
+      {
+        extends: true,
+        plugins: [bundledSources()],
+        test: { ...LONG_SIMULATIONS, name: 'long', include: LONG, sequence: { groupOrder: 8 } },
       },
     ],
   },

@@ -1,4 +1,4 @@
-// Every test runs in a CI job, with the committed seed.
+// Every test runs in a job of CI or of the release run, with the committed seed.
 
 import { execFileSync } from 'node:child_process';
 import { existsSync, readFileSync } from 'node:fs';
@@ -41,7 +41,7 @@ it('each Vitest file is in one project, and one job runs the whole of that proje
   const paths = listed.map(({ file }) => withSlashes(relative('.', file)));
   expect(paths.sort()).toEqual(vitestFiles.toSorted());
   const projects = new Set(listed.map(({ projectName }) => projectName));
-  expect(jobs.flatMap(wholeProjectsOf).sort()).toEqual([...projects].sort());
+  expect([...jobs, ...releaseJobs].flatMap(wholeProjectsOf).sort()).toEqual([...projects].sort());
 });
 
 /** The scripts that a script names, by a relative path or as a word of a job's command. */

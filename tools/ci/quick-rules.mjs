@@ -32,7 +32,6 @@ export const RULES = [
   ['src/cli/', 'package/tutorial operators/status operators/terminal'],
   ['src/image/', 'deploy/files'],
   ['src/console/', 'operators/console'],
-  ['src/sim/bugs/', 'sim/bugs'],
   ['src/sim/', 'sim/few sim/trace sim/verdicts'],
   ['src/common/base/', 'sim/few durability/kill'],
   ['test/lib/', 'ensemble/kill durability/kill migration/cancel'],
@@ -46,7 +45,6 @@ export const RULES = [
   ['deploy/', 'deploy/files'],
   ['tools/packages/', 'package/archive package/publish'],
   ['.github/', 'deploy/workflow'],
-  ['spec/', 'spec'],
   ['tools/ci/', ''],
   ['.ci/', ''],
 ];
