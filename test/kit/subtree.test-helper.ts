@@ -1,9 +1,10 @@
 import { vi } from 'vitest';
 import { clientTree } from '../../src/cli/znodes/client-tree.ts';
 import type { Client } from '../../src/client/client.ts';
+import { RawSession } from '../../src/client/raw.ts';
+import { EXACT_PATH } from '../../src/common/protocol/exact.ts';
 import { readSubtree } from '../../src/common/subtree/read.ts';
 import type { PlannedChange, TreeClient } from '../../src/common/subtree/tree.ts';
-import { State } from '../../src/core/state/state.ts';
 
 export function treeOf(zk: Client, requestBytesMax = 1_048_575): TreeClient {
   return clientTree(zk, requestBytesMax);
@@ -72,8 +73,12 @@ export async function exactly(
   );
 }
 
-/** Until the result is called, the servers of this process offer no exact writes, as at level 3. */
+/** Until the result is called, the commands of this process find no exact writes, as on ZooKeeper. */
 export function withholdExactWrites(): () => void {
-  const level = vi.spyOn(State.prototype, 'level', 'get').mockReturnValue(3);
-  return () => level.mockRestore();
+  const { newCall } = RawSession.prototype;
+  const spy = vi.spyOn(RawSession.prototype, 'newCall').mockImplementation(function (type, body) {
+    const sent = body?.path === EXACT_PATH ? { ...body, path: '/zookeeper/missing' } : body;
+    return newCall.call(this, type, sent);
+  });
+  return () => spy.mockRestore();
 }

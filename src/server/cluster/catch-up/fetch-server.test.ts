@@ -139,6 +139,7 @@ class Bench {
       },
       end: () => {},
       finish: () => this.end(),
+      drop: () => stream.destroy(),
       destroy: () => {
         this.isEnded = true;
         if (typeof handler === 'object') handler?.onClose();
