@@ -3,7 +3,7 @@ import { JUTE_MAXBUFFER_DEFAULT } from '../../../common/base/limits.ts';
 import { utf8Decode } from '../../../common/base/utf8.ts';
 import { Writer } from '../../../common/base/writer.ts';
 import type { Secrets } from '../../../common/io/secrets.ts';
-import { kindOf, NodeKind } from '../../../core/state/node-kind.ts';
+import { NodeKind } from '../../../core/state/node-kind.ts';
 import { findPath } from '../../../core/state/policy/subtrees.ts';
 import type { State } from '../../../core/state/state.ts';
 import type { Row } from '../../../core/state/tree/layout.ts';
@@ -11,16 +11,13 @@ import { nextInPreorder } from '../../../core/state/tree/preorder.ts';
 import type { Tree } from '../../../core/state/tree/tree.ts';
 import { hasDerivedPassword } from '../../replica/sessions/passwords.ts';
 import { unusable } from '../unusable.ts';
-import { largestRecordBytes, REQUEST_OVERHEAD_BYTES } from './largest-znode.ts';
+import { REQUEST_OVERHEAD_BYTES } from './largest-znode.ts';
+import { type TreeCensus, takeCensus } from './tree-census.ts';
 
 const QUOTAS = '/zookeeper/quota';
 const LIMITS = '/zookeeper_limits';
-/**
- * ZooKeeper writes a snapshot with one Java call for each level. With 8,000 levels, 3.8 overflowed
- * its stack and granted no session. The exact limit depends on the JVM.
- */
-const LEVELS_SAFE = 1_000;
-const PATH_START_CHARS = 100;
+/** Their passwords take about a millisecond to hash. */
+const STEP_SESSIONS = 256;
 
 export interface ExportSurvey {
   readonly zxid: number;
@@ -36,8 +33,7 @@ export interface ExportSurvey {
   readonly guarded: readonly string[];
   /** The znodes that the export leaves out. */
   readonly omitted: readonly string[];
-  /** The deepest path, if ZooKeeper may fail on it. */
-  readonly deepPath: { readonly levels: number; readonly start: string } | null;
+  readonly deepPath: TreeCensus['deepPath'];
 }
 
 export function refusePolicy({ policy }: State, dataDir: string): void {
@@ -49,20 +45,33 @@ export function refusePolicy({ policy }: State, dataDir: string): void {
 }
 
 export function survey(state: State, secrets: Secrets): ExportSurvey {
-  const { tree, zxid } = state;
+  for (const steps = surveyInSteps(state, secrets); ; ) {
+    const step = steps.next();
+    if (step.done) return step.value;
+  }
+}
+
+/** For a server that serves: the state may change at each `yield`. */
+export function* surveyInSteps(state: State, secrets: Secrets): Generator<void, ExportSurvey> {
   const sessions = [...state.sessions.values()];
+  let resumableSessions = 0;
+  for (const [at, session] of sessions.entries()) {
+    if (hasDerivedPassword(secrets, session)) resumableSessions++;
+    if ((at + 1) % STEP_SESSIONS === 0) yield;
+  }
+  const census = yield* takeCensus(state.tree);
+  const { tree, zxid } = state;
   const omitted = [...rootQuotaRows(tree)].map((row) => tree.pathString(row));
-  const kinds = kindsIn(tree);
   return {
     zxid,
     znodes: tree.count - omitted.length,
     sessions: sessions.length,
-    resumableSessions: sessions.filter((session) => hasDerivedPassword(secrets, session)).length,
-    requiredFlags: requiredFlags(state, kinds),
-    oldestZooKeeper: oldestZooKeeper(tree, kinds),
+    resumableSessions,
+    requiredFlags: requiredFlags(state, census),
+    oldestZooKeeper: oldestZooKeeper(tree, census.kinds),
     guarded: state.guards.map(({ path }) => path),
     omitted,
-    deepPath: deepPath(tree),
+    deepPath: census.deepPath,
   };
 }
 
@@ -87,30 +96,11 @@ export function rootQuotaRows(tree: Tree): Set<Row> {
   return rows;
 }
 
-function deepPath(tree: Tree): ExportSurvey['deepPath'] {
-  const ancestors: Row[] = [];
-  let deepest = { row: tree.root, levels: 0 };
-  for (let row = tree.root; row !== 0; row = nextInPreorder(tree, row, tree.root)) {
-    while (ancestors.length > 0 && ancestors.at(-1) !== tree.parent(row)) ancestors.pop();
-    if (ancestors.length > deepest.levels) deepest = { row, levels: ancestors.length };
-    ancestors.push(row);
-  }
-  const { row, levels } = deepest;
-  if (levels <= LEVELS_SAFE) return null;
-  return { levels, start: tree.pathString(row).slice(0, PATH_START_CHARS) };
-}
-
-function kindsIn(tree: Tree): Set<number> {
-  const kinds = new Set<number>();
-  for (let row = tree.root; row !== 0; row = nextInPreorder(tree, row, tree.root)) {
-    const kind = kindOf(tree.ownerHigh(row), tree.ownerLow(row));
-    if (kind !== NodeKind.persistent) kinds.add(kind);
-  }
-  return kinds;
-}
-
-function requiredFlags(state: State, kinds: ReadonlySet<number>): string[] {
-  const largest = largestRecordBytes(state);
+function requiredFlags({ acls }: State, { kinds, largestRecordBytes }: TreeCensus): string[] {
+  // ZooKeeper reads an ACL in one piece too.
+  const largest = acls
+    .capture()
+    .reduce((most, { acl }) => Math.max(most, acl.encoded.length), largestRecordBytes);
   return [
     ...(kinds.has(NodeKind.ttl) ? ['-Dzookeeper.extendedTypesEnabled=true'] : []),
     ...(largest > JUTE_MAXBUFFER_DEFAULT

@@ -4,7 +4,7 @@ import type { ProcessStatus } from '../../admin/process-status.ts';
 import { STANDALONE_SERVER_ID } from '../../cluster/voters.ts';
 import { isExported, markExported } from '../../datadir/export-fence.ts';
 import { withTargetLock } from '../../datadir/target-lock.ts';
-import { survey } from '../../datadir/zookeeper/export-survey.ts';
+import { surveyInSteps } from '../../datadir/zookeeper/export-survey.ts';
 import { conditionIf } from '../../health/service-state.ts';
 import { pathsOf } from '../../storage/files.ts';
 import type { Io, Platform } from '../io.ts';
@@ -84,7 +84,15 @@ export class HandBack implements RunKeeper {
     const member = this.servingMember;
     if (typeof member === 'string') return member;
     const readiness = await checkMembers(member, choices);
-    return { ...readiness, survey: survey(member.running.replica.state, this.io.secrets) };
+    const { clock, secrets } = this.io;
+    const steps = surveyInSteps(member.running.replica.state, secrets);
+    // A replica that has stopped gives up the memory of its tree.
+    while (this.member === member) {
+      const step = steps.next();
+      if (step.done) return { ...readiness, survey: step.value };
+      await new Promise<void>((resolve) => clock.afterTurn(resolve));
+    }
+    return NOT_SERVING;
   }
 
   /** `confirmed` is the configuration that the operator has seen. A string is a refusal. */
