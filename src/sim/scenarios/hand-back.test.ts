@@ -59,6 +59,27 @@ describe('the dry run', () => {
     expect(site.count('hand-back')).toBe(0);
   });
 
+  it('lets the server do other work while it looks at the tree', async () => {
+    const site = await HandBackSite.create({ voters: 1, znodes: 8_000 });
+    const { state, clock } = site.server(1).status.instance.replica;
+    const { dataLength } = state.tree;
+    const visits = { inTurn: 0, most: 0 };
+    state.tree.dataLength = (row: number) => {
+      if (visits.inTurn++ === 0) clock.afterTurn(() => (visits.inTurn = 0));
+      visits.most = Math.max(visits.most, visits.inTurn);
+      return dataLength.call(state.tree, row);
+    };
+    expect((await site.check()).survey.znodes).toBeGreaterThan(8_000);
+    expect(visits.most).toBeGreaterThan(0);
+    expect(visits.most).toBeLessThan(8_000);
+  });
+
+  it('is not ready while the servers have different data', async () => {
+    const site = await HandBackSite.create();
+    site.leader.status.instance.replica.digests.setDisputed(1);
+    expect(await obstaclesOf(site)).toEqual([expect.stringContaining('have different data')]);
+  });
+
   it('refuses a member that is named as down but runs, or is no member', async () => {
     const site = await HandBackSite.create();
     site.down = [3, 7];
@@ -161,6 +182,24 @@ describe('a hand-back', () => {
     expect(site.progress?.reports[0]?.failure).toMatch(/^server 2 could not export: .*ENOSPC/);
     for (const { disk } of site.servers)
       expect(disk.paths().filter((path) => path.startsWith(`${EXPORT}/version-2`))).toEqual([]);
+  });
+
+  it('is abandoned if a server has another tree at the same position', async () => {
+    const site = await HandBackSite.create();
+    await site.settle(site.client(2).create('/app/last', 'acknowledged'));
+    // As faulty memory would, between two comparisons of the digests. The shutdown stores it.
+    site.compare = () => {};
+    const diverged = site.server(2);
+    const { tree } = diverged.status.instance.replica.state;
+    tree.setData(tree.find(Buffer.from('/app/last'), 0, 9), Buffer.from('lost'), 0, 4);
+    diverged.shutDown();
+    await site.until(() => diverged.process === null);
+    diverged.start();
+    await site.untilReady();
+    await site.settle(site.begin());
+    await site.until(() => site.isHandedBack || (site.count('abandoned') >= 3 && site.isServing));
+    expect(site.servers.every(isFenced)).toBe(true);
+    expect(site.count('the exports differ')).toBe(3);
   });
 
   it('stops nobody if the logs do not become level', async () => {

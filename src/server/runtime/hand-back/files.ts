@@ -66,8 +66,11 @@ export async function exportOwn(
   { configurationId, dropPolicy }: Run,
   onProgress: OnProgress,
 ): Promise<string> {
-  // Even an undecided reconfig may have been acknowledged, and then other voters may be serving.
-  const check = ({ membership }: State): void => {
+  let digest = '';
+  const check = ({ membership, digestHigh, digestLow }: State): void => {
+    // ZooKeeper servers with equal zxids assume equal trees, so a divergence would stay for ever.
+    digest = [digestHigh, digestLow].map((half) => (half >>> 0).toString(16)).join('-');
+    // Even an undecided reconfig may have been acknowledged, and then other voters may be serving.
     if ((membership?.number ?? configurationId) !== configurationId)
       throw new Error('the membership has changed');
   };
@@ -76,7 +79,8 @@ export async function exportOwn(
   const options = { from, into, fence: false, dropPolicy, check, onProgress };
   const exported = await exportZooKeeper({ ...io, ...options });
   if (exported.configurationId !== configurationId) throw new Error('the membership has changed');
-  return `ensemble ${exported.ensemble}, ${positionText(exported)}, zxid ${zxidText(exported.zxid)}`;
+  const { ensemble, zxid } = exported;
+  return `ensemble ${ensemble}, ${positionText(exported)}, zxid ${zxidText(zxid)}, digest ${digest}`;
 }
 
 export async function removeExport(disk: Disk, dataDir: string): Promise<void> {

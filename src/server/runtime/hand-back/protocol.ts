@@ -15,7 +15,7 @@ export type Step = (typeof STEPS)[number];
 export interface Report {
   readonly serverId: number;
   readonly step: Step;
-  /** The membership, position and zxid of its export, as text. Null until it has exported. */
+  /** The membership, position, zxid and digest of its export. Null until it has exported. */
   readonly data: string | null;
   /** Why the run was abandoned, or why the export could not be installed. */
   readonly failure: string | null;

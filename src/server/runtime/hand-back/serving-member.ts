@@ -123,7 +123,7 @@ export class ServingMember {
       (membership?.number === configuration.id && membership.members.some(isSelf));
     const { reasons } = this.status.immediateService();
     const obstacles = reasons
-      .filter(({ code }) => !REASONS[code].countsForQuorum)
+      .filter(({ code }) => !REASONS[code].countsForQuorum || code === 'digest-mismatch')
       .map(({ message }) => message);
     if (isCorrupt || isRolledBack) obstacles.push(LACKS_WRITES);
     if (!isAdmitted) obstacles.push('is not a member of the current configuration yet');
