@@ -8,14 +8,16 @@ import {
   statSync,
   writeFileSync,
 } from 'node:fs';
-import { describe, expect, it, onTestFinished } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { newDirectory, TestRun } from '../../../test/kit/running-server.test-helper.ts';
 import { escapePath } from '../../common/base/platform.test-helper.ts';
+import { DiskError } from '../../common/io/disk.ts';
+import { NodeDisk } from '../../common/io/node/disk.ts';
 import { connect } from '../../entry/client.ts';
 import { previewExport } from '../../server/datadir/zookeeper/export-preview.ts';
 import { TransactionLogBuilder } from '../../server/datadir/zookeeper/history.test-helper.ts';
 import { sample } from '../../server/datadir/zookeeper/reader.test-helper.ts';
-import { writeFence } from '../../server/storage/directory/zookeeper-fence.ts';
+import { readFence, writeFence } from '../../server/storage/directory/zookeeper-fence.ts';
 import { offlineIo } from '../data-files/offline.ts';
 import { runWithStdio } from '../stdio.test-helper.ts';
 
@@ -157,14 +159,44 @@ it('quoll install-export gives its files to those who may write in their directo
   }
 });
 
-it('quoll install-export accepts a restored server, whose only fence is in dataLogDir', async () => {
+it('quoll install-export gives the same access after a failure at any such step', async (context) => {
+  context.skip(process.platform === 'win32', 'Windows has no file modes');
   const { root, data, back, stop, exportIt } = await serverWith('/a');
   await stop();
   await exportIt();
+  writeFileSync(`${data}/myid`, '1');
+  const { inheritAccess } = NodeDisk.prototype;
+  const spy = vi.spyOn(NodeDisk.prototype, 'inheritAccess');
+  onTestFinished(() => spy.mockRestore());
+  for (let step = 0, hasFailed = true; hasFailed; step++) {
+    const zk = `${root}/zk-${step}`;
+    mkdirSync(zk);
+    chmodSync(zk, 0o770);
+    let calls = 0;
+    spy.mockImplementation((path) =>
+      calls++ === step ? Promise.reject(new DiskError('EIO', path, 'failed')) : inheritAccess(path),
+    );
+    const install = () => quoll('install-export', data, '--from', back, '--zookeeper-config', zk);
+    hasFailed = (await install()).code !== 0;
+    expect(hasFailed).toBe(calls > step);
+    spy.mockImplementation(inheritAccess);
+    expect(await install()).toMatchObject({ code: 0 });
+    const files = readdirSync(`${zk}/version-2`).map((name) => `version-2/${name}`);
+    const modes = ['version-2', 'myid', ...files].map((name) => statSync(`${zk}/${name}`).mode);
+    expect(modes.map((mode) => mode & 0o777)).toEqual([0o770, ...Array(5).fill(0o660)]);
+  }
+});
+
+it("quoll install-export keeps a fence in dataLogDir if dataDir is not ZooKeeper's", async () => {
+  const { root, data, back, stop, exportIt } = await serverWith('/a');
+  await stop();
+  await exportIt();
+  // As "quoll move-from-debian" leaves it: ZooKeeper's outdated snapshots are elsewhere.
   await writeFence(offlineIo().disk, `${root}/log`, 'complete');
   mkdirSync(`${root}/log/quoll`);
   renameSync(`${data}/quoll/log`, `${root}/log/quoll/log`);
   const flags = ['--from', back, '--data-log-dir', `${root}/log`];
-  expect(await quoll('install-export', data, ...flags)).toMatchObject({ code: 0 });
-  expect(readdirSync(`${root}/log/version-2`)).toEqual([]);
+  const refused = await quoll('install-export', data, ...flags);
+  expect(refused).toMatchObject(failure(2, '--zookeeper-config'));
+  expect(await readFence(offlineIo().disk, `${root}/log`)).toBe('complete');
 });

@@ -102,9 +102,9 @@ function absolute({ dataDir, dataLogDir = dataDir }: Directories): Directories {
 
 /** After a take-over, both systems use the same directories. */
 function shared(quoll: Directories): Directories {
-  // After a restore, only dataLogDir may have a version-2, with the fence.
-  const { snapshots, logs } = zooKeeperDirectories(quoll.dataDir, quoll.dataLogDir);
-  if ([snapshots, logs].some(existsSync) || !existsSync(pathsOf(quoll.dataDir).own)) return quoll;
+  // A fence in dataLogDir is not enough: ZooKeeper would start on outdated snapshots elsewhere.
+  const { snapshots } = zooKeeperDirectories(quoll.dataDir);
+  if (existsSync(snapshots) || !existsSync(pathsOf(quoll.dataDir).own)) return quoll;
   throw new InvocationError(
     `ZooKeeper has never used ${quoll.dataDir}; name ZooKeeper's zoo.cfg with --zookeeper-config, even if it is the same file`,
   );

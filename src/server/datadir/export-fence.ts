@@ -6,7 +6,10 @@ import { unusable } from './unusable.ts';
 
 export const EXPORTED_NAME = 'exported';
 const TEXT = 'This data was exported to ZooKeeper. This file keeps Quoll from starting on it.\n';
-/** ZooKeeper's `dataDir` and `dataLogDir`, each on a line. */
+/**
+ * ZooKeeper's `dataDir` and `dataLogDir`, each on a line. One that Quoll shares has no path, so that
+ * a server on a copy of the volume leaves the original alone.
+ */
 const INSTALLATION = 'export-installed';
 
 /** Keeps a restarted Quoll from serving a second history next to ZooKeeper's. */
@@ -23,22 +26,28 @@ export function installationPath(dataDir: string): string {
 }
 
 /** Records where a fence is lifted, for a start after the way back has been given up. */
-export function recordInstallation(
+export async function recordInstallation(
   disk: Disk,
-  dataDir: string,
+  { dataDir, dataLogDir = dataDir }: Directories,
   zooKeeper: Required<Directories>,
 ): Promise<void> {
-  const text = `dataDir=${zooKeeper.dataDir}\ndataLogDir=${zooKeeper.dataLogDir}\n`;
-  return writeMarker(disk, pathsOf(dataDir).own, INSTALLATION, text);
+  const unlessOwn = async (path: string, own: string): Promise<string> =>
+    (await disk.idOf(path)) === (await disk.idOf(own)) ? '' : path;
+  const text =
+    `dataDir=${await unlessOwn(zooKeeper.dataDir, dataDir)}\n` +
+    `dataLogDir=${await unlessOwn(zooKeeper.dataLogDir, dataLogDir)}\n`;
+  await writeMarker(disk, pathsOf(dataDir).own, INSTALLATION, text);
 }
 
 export async function readInstallation(
   disk: Disk,
-  ownDataDir: string,
+  own: Required<Directories>,
 ): Promise<Required<Directories> | null> {
-  const text = await readMarker(disk, pathsOf(ownDataDir).own, INSTALLATION);
-  const [, dataDir, dataLogDir] = /^dataDir=(.+)\ndataLogDir=(.+)\n/.exec(text ?? '') ?? [];
-  return dataDir === undefined || dataLogDir === undefined ? null : { dataDir, dataLogDir };
+  const text = await readMarker(disk, pathsOf(own.dataDir).own, INSTALLATION);
+  const fields = /^dataDir=(.+)?\ndataLogDir=(.+)?\n/.exec(text ?? '');
+  if (fields === null) return null;
+  const [, dataDir = own.dataDir, dataLogDir = own.dataLogDir] = fields;
+  return { dataDir, dataLogDir };
 }
 
 export async function forgetInstallation(disk: Disk, dataDir: string): Promise<void> {

@@ -1,5 +1,6 @@
 import type { Anchor } from '../../common/base/anchor.ts';
 import type { ProcessMemory } from '../../common/base/memory-budget.ts';
+import { utf8Encode } from '../../common/base/utf8.ts';
 import type { BasicIo } from '../../common/io/basic-io.ts';
 import type { Disk } from '../../common/io/disk.ts';
 import { silentLogger } from '../../common/io/logger.ts';
@@ -8,9 +9,9 @@ import type { State } from '../../core/state/state.ts';
 import { STANDALONE_CONFIGURATION, STANDALONE_SERVER_ID } from '../cluster/voters.ts';
 import { replay } from '../replica/replay.ts';
 import { findQuollData, type InventoryIo } from '../storage/directory/inventory.ts';
-import { readMarker, writeMarker } from '../storage/directory/marker.ts';
+import { readMarker } from '../storage/directory/marker.ts';
 import { misplacedQuollError } from '../storage/directory/unloaded-data.ts';
-import { pathsOf } from '../storage/files.ts';
+import { createAtomically, pathsOf, writeAll } from '../storage/files.ts';
 import { openStorage, type Storage } from '../storage/storage.ts';
 import { isFormatted } from '../storage/superblock/superblock.ts';
 import type { ReplicaIdentity, StorageOptions } from '../storage/types.ts';
@@ -49,12 +50,15 @@ export async function requireData(
 }
 
 /** Keeps the server's id; false if the target has one. Call it before the target is complete. */
-export async function copyMyid(disk: Disk, dataDir: string, into: string): Promise<boolean> {
-  if ((await disk.list(into)).includes('myid')) return false;
+export async function copyMyid(disk: Disk, dataDir: string, into: string): Promise<void> {
+  if ((await disk.list(into)).includes('myid')) return;
   const id = await readMarker(disk, dataDir, 'myid');
-  if (id === null || id === '') return false;
-  await writeMarker(disk, into, 'myid', id);
-  return true;
+  if (id === null || id === '') return;
+  await createAtomically(disk, into, 'myid', async (file) => {
+    await writeAll(file, [utf8Encode(id)], 0);
+    // Before it has its name, because a second run leaves an existing file as it is.
+    await disk.inheritAccess?.(`${into}/myid.tmp`);
+  });
 }
 
 /** Holds the directory lock while `use` runs. Formats an empty directory if given an identity. */

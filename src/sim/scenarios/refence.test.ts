@@ -1,12 +1,15 @@
+import { basename, dirname } from 'node:path/posix';
 import { describe, expect, it } from 'vitest';
 import { installationPath } from '../../server/datadir/export-fence.ts';
 import { exportZooKeeper } from '../../server/datadir/zookeeper/export.ts';
+import { writeRecord } from '../../server/datadir/zookeeper/export-record.ts';
 import {
   TransactionLogBuilder,
   writeFiles,
 } from '../../server/datadir/zookeeper/history.test-helper.ts';
 import { installExport } from '../../server/runtime/seed/install-export.ts';
 import { fencePath } from '../../server/storage/directory/zookeeper-fence.ts';
+import { readWhole } from '../../server/storage/files.ts';
 import { CLIENT_PORT } from '../config.ts';
 import type { SimServer } from '../server.ts';
 import { crashPoints, Migration } from './migration.test-helper.ts';
@@ -19,6 +22,32 @@ const files = history.files();
 const isFenced = ({ disk }: SimServer, directory = '/data') =>
   disk.paths().includes(fencePath(directory));
 
+const WITH_LOG_DIRECTORY = ['quoll.takeOver=true', 'dataLogDir=/log'];
+
+async function installApart(migration: Migration, server: SimServer) {
+  for (const [name, bytes] of Object.entries(files)) {
+    const folder = name.startsWith('log.') ? '/log/version-2' : '/data/version-2';
+    await migration.settle(writeFiles(migration.io(server).disk, folder, { [name]: bytes }));
+  }
+}
+
+it('the export of a rehearsal stops no later ensemble whose old logs were deleted', async () => {
+  const migration = new Migration({ voters: 1, lines: WITH_LOG_DIRECTORY });
+  const [server] = migration.servers;
+  await installApart(migration, server);
+  const position = { configurationId: 0, ballot: { round: 1, replica: 1 }, slot: 1 };
+  const record = { ...position, ensemble: 'ab'.repeat(16), zxid: 1, crc32: 0, requiredFlags: [] };
+  await migration.settle(writeRecord(migration.io(server).disk, '/data/version-2', record));
+  migration.start();
+  await migration.children('/app');
+  server.kill();
+  for (const path of server.disk.paths())
+    if (path.startsWith('/log/version-2/')) server.disk.loseEntry(path);
+  migration.start();
+  await migration.until(() => server.isServing || migration.errors.size > 0);
+  expect(migration.errors.get(1)).toBeUndefined();
+});
+
 describe('a server without data of ZooKeeper', () => {
   it('is fenced once it has joined, and not before', async () => {
     const migration = await new Migration().install(files, files, null);
@@ -30,6 +59,16 @@ describe('a server without data of ZooKeeper', () => {
     migration.start();
     await migration.children('/app');
     expect(migration.servers.map((one) => isFenced(one))).toEqual([true, true, true]);
+  });
+
+  it('marks dataDir as that of ZooKeeper too, if the fence is in dataLogDir', async () => {
+    const migration = new Migration({ lines: WITH_LOG_DIRECTORY });
+    for (const server of migration.servers.slice(0, 2)) await installApart(migration, server);
+    migration.start();
+    await migration.children('/app');
+    const empty = migration.servers[2] as SimServer;
+    expect(isFenced(empty, '/log')).toBe(true);
+    expect(await migration.settle(empty.disk.list('/data'))).toContain('version-2');
   });
 
   it.each([[[]], [['quoll.takeOver=true', 'quoll.firstInstall=true']]])(
@@ -124,6 +163,23 @@ describe.each([
   });
 
   if (zooKeeper.dataDir === '/data') {
+    it("is fenced in a copy of the directory, and the original stays ZooKeeper's", async () => {
+      const { server: original } = await abandoned();
+      const migration = new Migration({
+        voters: 1,
+        lines: ['quoll.takeOver=true', 'dataDir=/copy'],
+      });
+      const [server] = migration.servers;
+      for (const path of original.disk.paths().filter((one) => one.startsWith('/data/'))) {
+        const bytes = await readWhole(original.disk, path, 1 << 24);
+        for (const to of [path, path.replace('/data', '/copy')])
+          await writeFiles(migration.io(server).disk, dirname(to), { [basename(to)]: bytes });
+      }
+      migration.start();
+      await migration.children('/app');
+      expect([isFenced(server, '/data'), isFenced(server, '/copy')]).toEqual([false, true]);
+    });
+
     it('is fenced if version 0.11.0 has installed it', async () => {
       const { migration, server } = await abandoned();
       server.disk.loseEntry(installationPath('/data'));

@@ -211,6 +211,11 @@ export class SimDisk implements Disk {
 
   rename(from: string, to: string): Promise<void> {
     return this.perform('rename', from, () => {
+      // Only an empty directory is ever renamed.
+      if (this.directories.delete(from)) {
+        this.directories.add(to);
+        return;
+      }
       const inode = this.entries.get(from);
       if (inode === undefined) throw failure('ENOENT', 'rename', from);
       this.change([

@@ -15,7 +15,7 @@ import { listIfThere, pathsOf } from '../../storage/files.ts';
 import { installExport } from '../seed/install-export.ts';
 import type { MachineCheck, Run } from './messages.ts';
 
-export type Place = Pick<ServerConfig, 'dataDir' | 'dataLogDir' | 'takeOver'>;
+export type Place = Pick<ServerConfig, 'dataDir' | 'dataLogDir'>;
 
 /** It stays after a hand-back, for the members that were down. */
 export function exportPathOf(dataDir: string): string {
@@ -27,11 +27,9 @@ export function exportPathOf(dataDir: string): string {
  * left in `dataLogDir` while ZooKeeper's snapshots are elsewhere.
  */
 async function hasOwnFence(disk: Disk, place: Place): Promise<boolean> {
-  const { files, fence } = await findZooKeeperData(disk, place);
+  const { fence } = await findZooKeeperData(disk, place);
   if (fence === null) return false;
-  if ((await disk.idOf(zooKeeperDirectories(place.dataDir).snapshots)) !== null) return true;
-  // A server that takes ZooKeeper's place with data from elsewhere has fenced only `dataLogDir`.
-  return place.takeOver !== 'false' && files.length === 0;
+  return (await disk.idOf(zooKeeperDirectories(place.dataDir).snapshots)) !== null;
 }
 
 /** What would keep this machine from exporting and installing a tree of about `treeBytes`. */

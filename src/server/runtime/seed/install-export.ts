@@ -102,7 +102,7 @@ async function replaceFiles(
   const directories = zooKeeperDirectories(dataDir, dataLogDir);
   if ((await disk.idOf(pathsOf(quoll.dataDir).own)) !== null) {
     if (!isMarked) await markExported(disk, quoll.dataDir);
-    await recordInstallation(disk, quoll.dataDir, { dataDir, dataLogDir });
+    await recordInstallation(disk, quoll, { dataDir, dataLogDir });
   }
   await writeFence(disk, dataLogDir, 'complete');
   const isSuperseded =
@@ -112,7 +112,7 @@ async function replaceFiles(
   if (isSuperseded) await removeUnusedExport(disk, directories.snapshots);
   const kept = isSuperseded ? [] : await keepOldFiles(disk, directories);
   await copyExport(disk, source, directories.snapshots);
-  if (await copyMyid(disk, quoll.dataDir, dataDir)) await disk.inheritAccess?.(`${dataDir}/myid`);
+  await copyMyid(disk, quoll.dataDir, dataDir);
   // The fence of the take-over is in dataDir if dataLogDir was added later.
   for (const directory of [dataDir, dataLogDir]) {
     if ((await readFence(disk, directory)) !== null) await removeFence(disk, directory);

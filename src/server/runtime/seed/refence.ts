@@ -13,7 +13,12 @@ import { zooKeeperDirectories } from '../../datadir/zookeeper/directory.ts';
 import { isUntouched, readRecord } from '../../datadir/zookeeper/export-record.ts';
 import { zxidText } from '../../datadir/zookeeper/format.ts';
 import { findZooKeeperData } from '../../storage/directory/inventory.ts';
-import { fencePath, readFence, writeFence } from '../../storage/directory/zookeeper-fence.ts';
+import {
+  fencePath,
+  makeVersionDirectory,
+  readFence,
+  writeFence,
+} from '../../storage/directory/zookeeper-fence.ts';
 import type { ClientListener } from '../client-listener.ts';
 import type { Platform } from '../io.ts';
 import { withQuollStopped } from './cancel.ts';
@@ -93,6 +98,8 @@ export async function fenceReplacedZooKeeper(
     const { files, fence } = await findZooKeeperData(disk, config);
     // A fence would hide stray files from the warning that asks the operator to look at them.
     if (fence !== null || files.some(({ placement }) => placement !== 'top-level')) return;
+    // The way back installs an export only where both directories are ZooKeeper's.
+    await makeVersionDirectory(disk, config.dataDir);
     await writeFence(disk, config.dataLogDir, 'complete');
   } catch (error) {
     // There is no data to protect, so a full disk must not keep the server down.

@@ -1,3 +1,4 @@
+import { hexOf } from '../../../common/base/bytes.ts';
 import { propertyLine } from '../../../common/base/properties.ts';
 import { type Disk, unlessDiskError } from '../../../common/io/disk.ts';
 import { readPeerNotes } from '../../cluster/admission/peer-notes.ts';
@@ -25,7 +26,7 @@ import { misplacedZooKeeperError, zooKeeperFileIn } from '../../storage/director
 import type { Fence } from '../../storage/directory/zookeeper-fence.ts';
 import type { StorageError } from '../../storage/errors.ts';
 import { pathsOf } from '../../storage/files.ts';
-import { isFormatted } from '../../storage/superblock/superblock.ts';
+import { isFormatted, readSuperblocks } from '../../storage/superblock/superblock.ts';
 import type { Platform } from '../io.ts';
 import { isCancellable } from '../seed/cancel.ts';
 import { type FencedEnd, readFencedEnd } from '../seed/late-writes.ts';
@@ -119,7 +120,7 @@ export async function inspectDirectory(
     isSettingAside: isSettingAside(disk, dataDir),
     rescue: readRescueMarkers(disk, dataDir),
     isExported: isExported(disk, dataDir),
-    installedExport: readInstallation(disk, dataDir),
+    installedExport: readInstallation(disk, config),
     unfinishedCommand: unfinishedCommand(disk, dataDir),
     isFormatted: isFormatted(disk, pathsOf(dataDir).own),
     seed: readSeedMarker(disk, dataDir),
@@ -138,7 +139,7 @@ export async function inspectDirectory(
   const paths = pathsOf(dataDir, dataLogDir);
   const orphans = own.isFormatted ? [] : await findQuollData(io, paths);
   const inventory = await findZooKeeperData(disk, paths);
-  const { snapshots, logs } = zooKeeperDirectories(dataDir, dataLogDir);
+  const { logs } = zooKeeperDirectories(dataDir, dataLogDir);
   const zooKeeper = {
     fence: inventory.fence,
     file: zooKeeperFileIn(inventory),
@@ -158,7 +159,7 @@ export async function inspectDirectory(
     own.isFormatted &&
     zooKeeper.file !== null &&
     zooKeeper.fence === null &&
-    (await readRecord(disk, snapshots)) !== null;
+    (await hasOwnExport(io, dataDir));
   return {
     ...own,
     installedExport: own.installedExport ?? (hasUnfencedExport ? { dataDir, dataLogDir } : null),
@@ -171,6 +172,14 @@ export async function inspectDirectory(
     misplaced,
     zooKeeperEnd,
   };
+}
+
+/** The record of a rehearsal's export stays among the files that the next take-over has read. */
+async function hasOwnExport({ disk, checksums }: InventoryIo, dataDir: string): Promise<boolean> {
+  const record = await readRecord(disk, zooKeeperDirectories(dataDir).snapshots);
+  if (record === null) return false;
+  const { newest } = await readSuperblocks(disk, checksums, pathsOf(dataDir).own);
+  return newest !== null && hexOf(newest.clusterId) === record.ensemble;
 }
 
 async function firstMissing(disk: Disk, directories: readonly string[]): Promise<string | null> {

@@ -34,8 +34,12 @@ export async function readFence(disk: Disk, dataLogDir: string): Promise<Fence |
 export async function makeVersionDirectory(disk: Disk, parent: string): Promise<void> {
   // makeDirectory would change the permissions of an existing directory.
   if ((await listIfThere(disk, parent)).includes('version-2')) return;
-  await disk.makeDirectory(`${parent}/version-2`);
-  await disk.inheritAccess?.(`${parent}/version-2`);
+  // Under its own name, an interruption would leave it private for good.
+  const temporary = `${parent}/version-2.tmp`;
+  await disk.makeDirectory(temporary);
+  await disk.inheritAccess?.(temporary);
+  await disk.rename(temporary, `${parent}/version-2`);
+  await disk.syncDirectory(parent);
 }
 
 export async function writeFence(disk: Disk, dataLogDir: string, fence: Fence): Promise<void> {
