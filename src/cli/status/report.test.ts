@@ -243,7 +243,7 @@ it('prints a finding that several servers share once, and keeps a row for each i
   const lines = (findings: typeof report.findings) =>
     reportText({ ...report, findings }, false).match(/^(warning| {2}More): .*/gm);
   expect(lines(report.findings)).toEqual([
-    'warning: servers 1, 3: little disk space is left (9.5 MiB free)',
+    'warning: servers 1, 3: little disk space is left (9 MiB free)',
     '  More: quoll explain low-disk',
     'warning: server 2: its disk is stalled',
     '  More: quoll explain disk-stalled',

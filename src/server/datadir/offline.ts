@@ -49,7 +49,7 @@ export async function requireData(
   );
 }
 
-/** Keeps the server's id; false if the target has one. Call it before the target is complete. */
+/** Keeps the server's id, unless the target has one. Call it before the target is complete. */
 export async function copyMyid(disk: Disk, dataDir: string, into: string): Promise<void> {
   if ((await disk.list(into)).includes('myid')) return;
   const id = await readMarker(disk, dataDir, 'myid');
