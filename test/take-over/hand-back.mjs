@@ -105,7 +105,7 @@ const CASES = {
     assert.equal((await handBack(ensemble, 1, '--down', '3')).code, 2, 'it needs a confirmation');
 
     const { code, stdout, stderr } = await handBack(ensemble, 1, '--down', '3', '--yes');
-    assert.equal(code, 0, stderr);
+    assert.equal(code, 4, stderr);
     assert.match(stdout, /start ZooKeeper on servers 1, 2\..*Before server 3.*dynamic observers/s);
     assert.deepEqual(await exitsOf(ensemble, [1, 2]), ['code 0', 'code 0']);
     const zooKeeper = writeConfig(`${moved.directory}/zookeeper`, await freePort(), {});

@@ -19,7 +19,7 @@ Examples:
 Locally, read access to the server's data directory authorizes the command. Remotely, it requires
 the super user, by digest or by certificate.
 Exit codes: 0 ready, handed back or cancelled as asked, 1 refused, abandoned or failed, 2 invalid
-arguments, 4 not ready.`;
+arguments, 4 not ready, or a server still needs "quoll install-export" before ZooKeeper starts.`;
 
 export function registerHandBack(program: Command, context: CommandContext): void {
   const { terminal, stdio, setExitCode } = context;

@@ -82,7 +82,8 @@ it('follows the run through a lost connection, and prints what is left to do', a
     progress([finished(1), finished(2, false)]),
   ];
   const { end, out, sent } = await run({ down: [3] }, answers, 'yes\n');
-  expect(end).toBe(0);
+  // A script must not start ZooKeeper yet.
+  expect(end).toBe(4);
   expect(sent[1]).toEqual({ command: 'hand-back', down: [3], dropPolicy: false, confirmed: 7 });
   expect(out).toContain(
     "quoll install-export '/my data' --data-log-dir /log --from '/my data/quoll/hand-back'",

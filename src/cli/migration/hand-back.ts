@@ -130,7 +130,8 @@ function report(
   if (cancel) throw new CommandError('too late to cancel: every participant had committed');
   if (progress.reports.some(({ failure }) => failure !== null))
     throw new CommandError('not every export could be installed; run the commands above');
-  return ExitCode.ok;
+  // A server without a fence would let a script start ZooKeeper on no data.
+  return progress.reports.every(({ result }) => result?.isInstalled) ? ExitCode.ok : NOT_READY;
 }
 
 function adviseOnSilence(error: unknown): never {
