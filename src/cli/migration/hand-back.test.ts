@@ -1,5 +1,5 @@
 import { Readable } from 'node:stream';
-import { expect, it } from 'vitest';
+import { expect, it, vi } from 'vitest';
 import { reportOf } from '../../server/runtime/hand-back/protocol.ts';
 import { NoAnswerError } from '../connection/operator.ts';
 import { Kept } from '../terminal.test-helper.ts';
@@ -91,6 +91,15 @@ it('follows the run through a lost connection, and prints what is left to do', a
   expect(out).toMatch(
     /Disable Quoll.*container.*servers 1, 2, with -Da=b.*Before server 3.*Never.*edge/s,
   );
+});
+
+it('names the step of each server while one that answers makes no progress', async () => {
+  let nowMs = 0;
+  const clock = vi.spyOn(performance, 'now').mockImplementation(() => (nowMs += 3_000));
+  const waiting = progress([reportOf(1, 'committed'), reportOf(2, 'exported')]);
+  const answers = [...Array(6).fill(waiting), progress([finished(1), finished(2)])];
+  const { err } = await run({ finish: true }, answers).finally(() => clock.mockRestore());
+  expect(err).toMatch(/^Still waiting\..*\nSERVER +RESULT\n1 +committed\n2 +exported\n/);
 });
 
 const ABANDONED = progress([reportOf(1, 'abandoned', 'why')]);

@@ -20,6 +20,8 @@ const NOT_READY = 4;
 const POLL_MS = 25;
 /** A server closes its connections when it stops its replica, and may be busy with its export. */
 const SILENCE_MS_MAX = 15_000;
+/** A server whose disk hangs still answers, so only its step shows that the others wait for it. */
+const SHOW_STEPS_EVERY_MS = 10_000;
 const GOES_ON =
   'the members go on without this command; to see the result, run "quoll hand-back --finish"';
 
@@ -61,7 +63,7 @@ export async function handBack(
       if (!(error instanceof NoAnswerError)) begin(null);
       throw error;
     });
-    return follow(client, first);
+    return follow(client, first, output);
   });
   if (!json) output.out('\n');
   return report(args, client, progress, readiness, output);
@@ -70,14 +72,25 @@ export async function handBack(
 async function resume(args: HandBackArguments, client: Client, output: Terminal): Promise<number> {
   const command = args.cancel ? 'cancel-hand-back' : 'hand-back-progress';
   const first = await client.send({ command }).catch(adviseOnSilence);
-  return report(args, client, await follow(client, first), null, output);
+  return report(args, client, await follow(client, first, output), null, output);
 }
 
 /** Polls until the run has ended, or cannot end without a participant that is unreachable. */
-async function follow(client: Client, first: RunProgress | null): Promise<RunProgress | null> {
+async function follow(
+  client: Client,
+  first: RunProgress | null,
+  output: Terminal,
+): Promise<RunProgress | null> {
   let progress = first;
   let heardAtMs = performance.now();
+  let shownAtMs = heardAtMs;
   while (progress !== null && outcomeOf(progress) === 'running') {
+    if (heardAtMs - shownAtMs >= SHOW_STEPS_EVERY_MS) {
+      shownAtMs = heardAtMs;
+      output.err(
+        `Still waiting. If a server stays behind, check its disk.\n${resultText(progress, null)}`,
+      );
+    }
     await sleep(POLL_MS);
     try {
       progress = await client.send({ command: 'hand-back-progress' });
