@@ -15,6 +15,7 @@ export const RULES = [
   ['src/server/storage/', 'sim/few durability/kill ensemble/damage durability/strace'],
   ['src/server/port/', 'resources/calls sim/few operators/tenants differential/standalone'],
   ['src/server/health/', 'sim/few operators/status operators/advice'],
+  ['src/server/refusals/', 'operators/limits'],
   ['src/server/changes/', 'sim/few'],
   ['src/common/io/', 'durability/kill threads'],
   ['src/server/security/', 'security'],

@@ -38,12 +38,13 @@ class Blank {
     this.id = id;
     const { clock } = this;
     const record = (fields: LogFields, message: string) => this.said.push({ message, fields });
+    const logger = { ...silentLogger, info: record, warn: record };
     this.io = {
       network: new NodeNetwork(),
       checksums: new NodeChecksums(),
       turn: new EventLoopTurn(clock),
-      logger: { ...silentLogger, info: record, warn: record },
-      ...peerTime(() => clock.monotonicMs()),
+      logger,
+      ...peerTime(() => clock.monotonicMs(), logger),
     };
     this.listener = new PeerListener(this.io, id, null);
     stops.push(() => this.listener.close());
