@@ -10,6 +10,6 @@ it.each([
   const replica = new TestGroup().replica(1);
   replica.applier.pendingBytes = bytes;
   Object.defineProperty(replica.state, 'headroomBytes', { value });
-  const receiver = new CatchUpReceiver({} as never, { replica }, null);
+  const receiver = new CatchUpReceiver({ replica } as never, null);
   expect(receiver.hasBacklog).toBe(waits);
 });
