@@ -228,7 +228,7 @@ export class TestGroup {
     const configuration = { ...lone.state.configuration, quorums };
     const state = new State({ seed: [1, 2] });
     const store = new TestStore(clock);
-    const replica = testReplica({
+    const options = {
       reconfigSyncMs: 1_500,
       serverId: id,
       state,
@@ -243,7 +243,6 @@ export class TestGroup {
       }),
       store,
       hasDiskSpace: () => !store.isFull,
-      peers: this.port(id),
       clock,
       sessionIds: new SessionIdGenerator(id, clock.wallMs()),
       firstNumber: id * 2 ** 32,
@@ -253,7 +252,8 @@ export class TestGroup {
         this.cutOff(id);
       },
       onDispute: (slot) => this.disputes.push([id, slot]),
-    });
+    };
+    const replica = testReplica(options, this.port(id));
     const every = (periodMs: number, task: (stalledMs: number) => void): void => {
       let missedMs = 0;
       clock.every(periodMs, () => {

@@ -1,17 +1,18 @@
 import type { ReplicaOptions } from './options.ts';
-import { NO_PEERS } from './peer-port.ts';
+import { NO_PEERS, type PeerPort } from './peer-port.ts';
 import { Replica } from './replica.ts';
 import { EventLoopTurn } from './turn.ts';
 
 type Needed = 'serverId' | 'state' | 'paxos' | 'store' | 'clock' | 'sessionIds' | 'tickTimeMs';
 
-/** Unless the options say otherwise, it has no peers, no limits and no listeners. */
+/** Unless the arguments say otherwise, it has no peers, no limits and no listeners. */
 export function testReplica(
   options: Pick<ReplicaOptions, Needed | 'onFatal'> & Partial<ReplicaOptions>,
+  port: PeerPort = NO_PEERS,
 ): Replica {
   const replica = new Replica({
     isDynamic: false,
-    hasPeers: false,
+    hasPeers: port !== NO_PEERS,
     turn: new EventLoopTurn(options.clock),
     firstNumber: 0,
     messageNumberBase: 0,
@@ -28,6 +29,6 @@ export function testReplica(
     onApplied: () => {},
     ...options,
   });
-  replica.start({ port: NO_PEERS });
+  replica.start({ port });
   return replica;
 }
