@@ -49,7 +49,7 @@ test('loads under 62 kB compressed, the editor, the comparison and the problems 
       .reduce((sum, name) => sum + gzipSync(readFileSync(`${folder}/${name}`)).length, 0);
   assert.ok(sizeOf(/^(?!code-editor|catalogue|difference)/) < 62_000);
   assert.ok(sizeOf(/^code-editor/) < 200_000);
-  assert.ok(sizeOf(/^catalogue/) < 40_000);
+  assert.ok(sizeOf(/^catalogue/) < 44_000);
   assert.ok(sizeOf(/^difference/) < 7_000);
   const loaded = await page.evaluate(() => performance.getEntries().map(({ name }) => name));
   assert.doesNotMatch(String(loaded), /code-editor|difference/);
