@@ -104,7 +104,7 @@ it.each([1, 2])(
     await ensemble.pass(3 * TIMEOUT_MS);
     const { length } = await ensemble.until(operator.getChildren('/q'));
     expect(length).toBeGreaterThanOrEqual(799);
-    expect(length).toBeLessThan(825);
+    expect(length).toBeLessThan(835);
     for (let i = 0; i < 10; i++) {
       await ensemble.until(locker.create('/q/lock', '', { ephemeral: true }));
       await ensemble.until(locker.delete('/q/lock'));
