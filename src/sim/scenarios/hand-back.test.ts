@@ -202,7 +202,7 @@ describe('a hand-back', () => {
     expect(site.count('the exports differ')).toBe(3);
   });
 
-  it('stops nobody if the logs do not become level', async () => {
+  it('stops no server if the logs do not become level', async () => {
     const site = await HandBackSite.create({ observers: 1 });
     const { name } = site.leader;
     site.startWriting();

@@ -54,7 +54,7 @@ export async function checkMembers(
 
 /**
  * Levels the logs, and stops the participants. Returns why that has failed, in which case this
- * member has not stopped, and so nobody can commit. `roundMs` is how long the check has taken.
+ * member has not stopped, so no participant can commit. `roundMs` is how long the check has taken.
  */
 export async function stopMembers(
   self: ServingMember,

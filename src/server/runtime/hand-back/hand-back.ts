@@ -113,7 +113,7 @@ export class HandBack implements RunKeeper {
     void sleep(clock, REPLY_MS).then(async () => {
       const reason = await stopMembers(member, run, clock, roundMs);
       if (reason === null) return;
-      // Nobody can commit without this server, so the abandonment need not be durable.
+      // No participant can commit without this server, so the abandonment need not be durable.
       this.abandoned.set(run.id, reason);
       logger.warn({ reason }, 'hand-back: abandoned; serving again');
     });

@@ -4,7 +4,7 @@
  * A participant installs only when all have committed, and a committed one serves again only when
  * some participant has abandoned the run without committing. Both cannot happen in one run. Each
  * step is durable before it is reported and is never taken back, so a report stays true however
- * late it arrives, and whoever passes it on.
+ * late it arrives, and whichever server forwards it.
  */
 
 /** In the order in which a participant takes them. `abandoned` follows any step but `finished`. */

@@ -1,6 +1,6 @@
 /**
- * A participant's durable state. It is the content of `quoll/exported`, so that whoever removes
- * that file, or replaces it by `quoll export` or `install-export`, also ends the server's part in
+ * A participant's durable state. It is the content of `quoll/exported`, so that removing
+ * that file, or replacing it by `quoll export` or `install-export`, also ends the server's part in
  * the run. Version 0.11.0 sees only that the file exists, and refuses to start.
  */
 import { utf8Decode } from '../../../common/base/utf8.ts';

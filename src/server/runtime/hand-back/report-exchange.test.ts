@@ -43,7 +43,7 @@ it.each([
   expect([exchange.others, exchange.isCancelled]).toEqual([[null], false]);
 });
 
-it("keeps each participant's latest step, and takes nobody's word for its own", () => {
+it("keeps each participant's latest step, and ignores the peers' reports of its own step", () => {
   const { exchange, ask } = start();
   ask(2, { runId: run.id, reports: [at(2, 'committed'), reportOf(1, 'abandoned')] });
   ask(2, { runId: run.id, reports: [at(2, 'exported')] });

@@ -69,7 +69,7 @@ export class ReportExchange {
     this.questions = questions;
     questions.answer('handBackReports', (request, { serverId }) => {
       const theirs = validated(takeJson(request), isExchange);
-      // Whoever lacks the id of the run learns nothing, not even that id.
+      // A caller without the id of the run learns nothing, not even that id.
       return asJson(this.receive(serverId, theirs) ? this.message : { ...theirs, reports: [] });
     });
     this.tell();
