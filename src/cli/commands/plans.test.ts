@@ -52,8 +52,11 @@ const tenants = [
   { name: 'reader', members: [memberOf('reader')], readsPerSecond: 100 },
   { name: 'old', members: [memberOf('old')], oldClients: true },
 ];
-writeFileSync(policy, JSON.stringify({ tenants, paths }));
-await runWithStdio(['tenants', 'apply', policy, '--data-dir', dataDir, '--yes']);
+const applyPolicy = (changed = {}) => {
+  writeFileSync(policy, JSON.stringify({ tenants, paths: { ...paths, ...changed } }));
+  return runWithStdio(['tenants', 'apply', policy, '--data-dir', dataDir, '--yes']);
+};
+await applyPolicy();
 await build(zk, '/source', DATA);
 await zk.delete('/nested/app');
 
@@ -128,6 +131,8 @@ it('refuses an undo, copy or move that slowFrom would hold, and leaves no guard'
   };
   await expectRefusal('mv', '/slow/app', '/nested/out');
   await zk.deleteRecursive('/slow/app');
+  // The room that the deletion has freed stays available for some seconds, unless the limit changes.
+  await applyPolicy({ '/slow': { ...paths['/slow'], znodes: 201 } });
   for (const flags of [[], ['--max-request-bytes', '4000'], ['--dry-run']])
     await expectRefusal(...undo, ...flags);
   expect(await zk.getChildren('/slow')).toEqual([]);

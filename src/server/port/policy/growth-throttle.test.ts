@@ -66,6 +66,23 @@ it('lets other connections lock, write markers and delete while a runaway writer
   ]);
 });
 
+it.each([
+  ['as the subtree passes its threshold', 0, 1],
+  ['later', 60_000, 8],
+])('after writes that overshoot the allowance %s, a lock waits for its turn', (_, ms, turns) => {
+  const server = new Braked({ znodes: 1_000, slowFrom: 0.8 });
+  const runaway = server.runaway(2_000);
+  server.pass(ms, runaway);
+  // Like the writes of another server, these are not judged here.
+  while (server.usage.znodes < 830) server.operate(ITEM);
+  const other = server.open(A, { timeoutMs: 20_000 });
+  server.exchange(other, create('/n/lock'));
+  let waited = 0;
+  // The allowance rises by one znode in 22.2 s.
+  for (; answers(other).length === 0; waited++) server.pass(25_000, other, runaway);
+  expect(waited).toBe(turns);
+});
+
 /** One session for each write, until one has to wait. Returns how many were answered. */
 function oneWriteEach(server: Braked, frame: Uint8Array): number {
   for (let i = 0; i < 100; i++) {

@@ -13,6 +13,8 @@ const BURST_SHARE = 0.1;
 const BURST_MIN = { znodes: 16, bytes: 16_384 };
 /** For this long, the room that a delete frees is kept from sessions that have grown much. */
 const REFUND_MS = 10_000;
+/** For this long after usage passes the threshold, writes admitted below it may still arrive. */
+const CROSSING_MS = 10_000;
 const POLL_MS = 100;
 
 type Resource = keyof typeof BURST_MIN;
@@ -64,6 +66,8 @@ export class GrowthThrottle implements WaitQueue {
   /** The highest usage of about the last `REFUND_MS`. */
   private peak = 0;
   private peakMs = 0;
+  /** When the peak was first seen beyond the threshold, or the last measurement until then. */
+  private crossedMs = 0;
   /** A waiting write that is too large for the burst, for which the allowance must add up. */
   private savingFor = 0;
   private savingMs = 0;
@@ -94,6 +98,7 @@ export class GrowthThrottle implements WaitQueue {
     const nowMs = this.clock.monotonicMs();
     const { tree } = this.state;
     this.used = (this.resource === 'znodes' ? znodesIn : bytesIn)(tree, findPath(tree, this.entry));
+    if (this.peak <= this.threshold) this.crossedMs = nowMs;
     if (this.used >= this.peak || nowMs - this.peakMs >= REFUND_MS) {
       this.peak = this.used;
       this.peakMs = nowMs;
@@ -101,8 +106,11 @@ export class GrowthThrottle implements WaitQueue {
     const risen = this.ceiling + (nowMs - this.measuredAtMs) * this.perMs;
     const saved = nowMs - this.savingMs < REFUND_MS ? this.savingFor : 0;
     const top = Math.max(this.threshold, this.peak) + this.burst + saved;
-    // Operators are not slowed, and what they add must not stop all others for an hour.
-    this.ceiling = Math.max(Math.min(risen, top), this.used - this.burst);
+    // Usage above the ceiling stops all writers until the ceiling has caught up. That must not
+    // last for minutes because a lagging server has admitted writes by a usage that was still below
+    // the threshold, nor for an hour because of what operators add, who are not slowed.
+    const owedMax = nowMs - this.crossedMs < CROSSING_MS ? 0 : this.burst;
+    this.ceiling = Math.max(Math.min(risen, top), this.used - owedMax);
     this.measuredAtMs = nowMs;
     if (this.peak + this.inFlight < this.threshold) this.tallies = this.crossSessionGrowth = null;
   }
