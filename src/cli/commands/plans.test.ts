@@ -131,7 +131,7 @@ it('refuses an undo, copy or move that slowFrom would hold, and leaves no guard'
   };
   await expectRefusal('mv', '/slow/app', '/nested/out');
   await zk.deleteRecursive('/slow/app');
-  // The room that the deletion has freed stays available for some seconds, unless the limit changes.
+  // The room that the deletion has freed stays available for seconds, unless the limit changes.
   await applyPolicy({ '/slow': { ...paths['/slow'], znodes: 201 } });
   for (const flags of [[], ['--max-request-bytes', '4000'], ['--dry-run']])
     await expectRefusal(...undo, ...flags);
