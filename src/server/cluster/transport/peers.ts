@@ -408,7 +408,7 @@ export class PeerConnections implements PeerPort, Connections {
     const from = caller.hello.serverId;
     switch (type) {
       case FrameType.alive:
-        this.diskSpace.set(from, payload.bool());
+        this.noteDiskSpace(from, payload.bool());
         // The sender's feature level, which only version 0.11.0 uses.
         payload.skip(4);
         if (payload.remaining > 0) gate.onReport(from, payload);
@@ -455,6 +455,11 @@ export class PeerConnections implements PeerPort, Connections {
     }
   }
 
+  private noteDiskSpace(id: number, hasSpace: boolean): void {
+    if (hasSpace !== this.diskSpace.get(id)) schedulerOf(this.options.clock).noteChange();
+    this.diskSpace.set(id, hasSpace);
+  }
+
   private receiveReturned(from: number, type: number, payload: Reader): void {
     receiveSessionFrame(this.replica.inbox, from, type, payload, this.isOneProcess(from));
   }
@@ -484,6 +489,7 @@ export class PeerConnections implements PeerPort, Connections {
       const silentMs = nowMs - (link.frames?.heardMs ?? nowMs);
       if (silentMs > normalMs) this.overdue.add(id);
     }
+    if (this.overdue.size > 0) schedulerOf(clock).noteChange();
     listener.sweep();
   }
 }
