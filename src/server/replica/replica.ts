@@ -36,6 +36,7 @@ import { stopSignFor } from './reconfiguration.ts';
 import type { AttachedClient, SessionAttachment } from './sessions/attachment.ts';
 import { ConnectedSessions } from './sessions/connected-sessions.ts';
 import { LeaseDriver } from './sessions/lease-driver.ts';
+import { OpeningPace } from './sessions/opening-pace.ts';
 import type { OfferedPassword } from './sessions/passwords.ts';
 import type { SessionId } from './sessions/session-ids.ts';
 import { ReplicaStats } from './stats.ts';
@@ -136,6 +137,11 @@ export class Replica {
       this.commands,
       firstNumber,
       this.leases,
+      new OpeningPace({
+        turn: this.turn,
+        isApplying: () => this.applier.isBusy,
+        onShare: (nowMs) => this.sessions.sendWaiting(nowMs),
+      }),
     );
     this.forwarder = new Forwarder(this.forwardingParts());
     this.liveness = this.createLeaseDriver();

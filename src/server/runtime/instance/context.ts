@@ -87,6 +87,7 @@ export function createContext(options: ContextOptions): ServerContext {
     sendQueue: new SendQueue(replica.turn),
     childLists: new ChildListCache(state, memory.childListBytes, io.cachedChildrenMin),
     restores: new SlicedWorkQueue(replica.slices),
+    handshakes: new SlicedWorkQueue(replica.slices),
     largeReads: new LargeReadScheduler(replica, memory),
     pool: new OutputPool(memory.unreadBytes),
     replyMemory: new ReplyMemory(replica, config.maxUnreadBytes ?? memory.unreadBytes),
