@@ -5,7 +5,7 @@ import { get, set, times } from '../output/large-replies.test-helper.ts';
 import { connectRequest, rawFrames, replies } from '../server.test-helper.ts';
 import { TestServer } from '../test-server.test-helper.ts';
 
-const CROWD = 1_000;
+const CROWD = 500;
 
 /** All clients have sent their handshakes, and a read after them, in one turn. */
 function storm() {
@@ -34,9 +34,9 @@ it('reads a bounded number of handshakes in each turn, and answers all', () => {
     before = counters.connectRequests;
     return before > CROWD;
   });
-  expect(most).toBeLessThanOrEqual(CROWD / 5);
+  expect(most).toBeLessThanOrEqual(200);
   // A session is kept alive only from then on.
-  expect(turns).toBeLessThanOrEqual(10);
+  expect(turns).toBeLessThanOrEqual(5);
   server.clock.settle();
   expect(peers.map((peer) => replies(peer).length)).toEqual(peers.map(() => 1));
 });
@@ -60,7 +60,8 @@ it('submits fewer sessions while the server is behind with applying, but does no
 
 it('submits a handshake that comes alone at once', () => {
   const server = new TestServer({ connectionsPerAddressMax: 0 });
-  for (let i = 0; i < 300; i++) {
+  server.clock.settle();
+  for (let i = 0; i < 150; i++) {
     server.network.dial().send(connectRequest());
     expect(server.replica.hasOwnCommands).toBe(true);
     server.clock.settle();

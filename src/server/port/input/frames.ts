@@ -17,6 +17,7 @@ import {
   OutOfOrderPingResponder,
   type WaitingInput,
 } from '../dispatch/out-of-order-ping-responder.ts';
+import { passesPausedCommand } from '../dispatch/paused-command.ts';
 import type { KeeperFraming } from '../keeper/framing.ts';
 import { LargeFrame } from '../keeper/large-frame.ts';
 import { noteRefusedFrame } from '../monitoring/large-message-hooks.ts';
@@ -38,8 +39,8 @@ const REQUEST_COST_BYTES = 256;
 const REQUEST_HEADER_BYTES = 8;
 /** A shorter setWatches costs little more than reading it from its socket. */
 const RESTORE_BYTES_MIN = 512;
-/** A watch with a path of twice this length costs about two units of `Work`, in a large table. */
-const RESTORE_BYTES_PER_UNIT = 12;
+/** A watch with a path of this length costs about one unit of `Work`. */
+const RESTORE_BYTES_PER_UNIT = 24;
 /** Less than a handshake takes, because its session can expire until the handshake has been read. */
 const HANDSHAKE_COST = 20;
 
@@ -268,7 +269,8 @@ export class FrameReader implements HeldInput, WaitingInput {
     const opcode = caller.phase === 'ready' && at + 4 <= to ? view.getInt32(at) : null;
     if (opcode !== null && waitsForReads(caller, opcode)) return 'earlier-requests';
     if (opcode !== null && waitsForValues(caller, opcode)) return 'unread-replies';
-    if (caller.waitsForEvents()) return 'watch-events';
+    if (!passesPausedCommand(caller, bytes, at, to) && caller.waitsForEvents())
+      return 'watch-events';
     if (this.hasUsedShare()) return 'turn';
     if (opcode === null) return null;
     if (length > RESTORE_BYTES_MIN && this.waitsToRestore(opcode, length)) return 'watch-restore';
