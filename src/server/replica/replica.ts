@@ -18,6 +18,7 @@ import type { ClientPortEvents, ReplicaOptions, ReplicaPeers } from './options.t
 import { PeerInbox } from './peer-inbox.ts';
 import { NO_PEERS } from './peer-port.ts';
 import { Applier } from './pipeline/applier.ts';
+import { BusyHeartbeat } from './pipeline/busy-heartbeat.ts';
 import { CommandEncoder } from './pipeline/command-encoder.ts';
 import { DecisionForecast } from './pipeline/decision-forecast.ts';
 import { Forwarder, type ForwarderOptions } from './pipeline/forwarder.ts';
@@ -156,6 +157,14 @@ export class Replica {
   /** Starts the loop. The peer connections need the replica, so they are built after it. */
   start(peers: ReplicaPeers): void {
     this.peers = peers;
+    const heartbeat = new BusyHeartbeat({
+      clock: this.clock,
+      paxos: this.paxos,
+      port: peers.port,
+      heartbeatMs: this.options.heartbeatMs,
+      busySinceMs: () => this.applier.appliedMs,
+    });
+    this.state.observeLongWork(() => heartbeat.sendIfDue());
     this.carryOut();
     // Paxos may already know of decided entries. Applying them now would call back into an owner
     // that is still being constructed.

@@ -147,6 +147,19 @@ export class PeerConnections implements PeerPort, Connections {
     this.outgoing.get(id)?.sendKeepalive();
   }
 
+  sendKeepalives(): void {
+    this.queueKeepalives();
+    for (const { frames } of this.incoming.values()) frames.flush();
+  }
+
+  private queueKeepalives(): void {
+    for (const link of this.outgoing.values()) link.sendKeepalive();
+    for (const { frames } of this.incoming.values()) {
+      frames.begin(FrameType.alive);
+      frames.end();
+    }
+  }
+
   callerOf(id: number): MemberGreeting | null {
     return this.incoming.get(id)?.hello ?? null;
   }
@@ -467,11 +480,7 @@ export class PeerConnections implements PeerPort, Connections {
   private check(wasStalled: boolean): void {
     const { io, clock, listener, extraMs } = this.options;
     const nowMs = io.nowMs();
-    for (const link of this.outgoing.values()) link.sendKeepalive();
-    for (const { frames } of this.incoming.values()) {
-      frames.begin(FrameType.alive);
-      frames.end();
-    }
+    this.queueKeepalives();
     // After a local stall, keepalives are waiting in the sockets. Read them before any timeout.
     if (wasStalled) return;
     const { normalMs } = io.timeouts.configured.linkSilence;
