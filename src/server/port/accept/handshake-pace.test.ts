@@ -1,4 +1,4 @@
-import { expect, it } from 'vitest';
+import { expect, it, vi } from 'vitest';
 import { TestGroup } from '../../replica/group.test-helper.ts';
 import { OPENINGS_PER_BUSY_TURN, OPENINGS_PER_TURN } from '../../replica/sessions/opening-pace.ts';
 import { get, set, times } from '../output/large-replies.test-helper.ts';
@@ -56,6 +56,15 @@ it('submits fewer sessions while the server is behind with applying, but does no
   Object.defineProperty(server.replica.applier, 'isBusy', { value: true });
   const turns = turnsUntil(server, () => server.state.sessions.size > CROWD);
   expect(turns).toBeGreaterThan((0.8 * CROWD) / OPENINGS_PER_BUSY_TURN);
+});
+
+it('ends the limit for handshakes that have waited long, before they time out', () => {
+  const { server } = storm();
+  turnsUntil(server, () => server.context.counters.connectRequests > CROWD);
+  expect(server.state.sessions.size).toBeLessThan(CROWD / 2);
+  const laterMs = server.clock.monotonicMs() + 1_500;
+  vi.spyOn(server.clock, 'monotonicMs').mockReturnValue(laterMs);
+  expect(turnsUntil(server, () => server.state.sessions.size > CROWD)).toBeLessThanOrEqual(4);
 });
 
 it('submits a handshake that comes alone at once', () => {

@@ -41,7 +41,7 @@ const REQUEST_HEADER_BYTES = 8;
 const RESTORE_BYTES_MIN = 512;
 /** A watch with a path of this length costs about one unit of `Work`. */
 const RESTORE_BYTES_PER_UNIT = 24;
-/** Less than a handshake takes, because its session can expire until the handshake has been read. */
+/** Less than a handshake takes, because its session can expire until it has been read. */
 const HANDSHAKE_COST = 20;
 
 /** The frame stage: splits a stream into frames in place, and decides when each may run. */

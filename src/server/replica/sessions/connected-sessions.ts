@@ -263,10 +263,12 @@ export class ConnectedSessions {
   sendWaiting(nowMs: number): void {
     for (const [number, send] of this.unsent) {
       if (!this.hasLeader || this.inFlight.size >= OPENINGS_IN_FLIGHT_MAX) return;
-      if (!this.pace.take()) return;
-      // The leader cannot start its timer before the command is sent, however long it waited.
       const opening = this.openings.get(number);
-      if (opening !== undefined) opening.askedMs = nowMs;
+      if (opening !== undefined) {
+        if (!this.pace.take(nowMs - opening.askedMs, opening.timeoutMs)) return;
+        // The leader cannot start its timer before the command is sent, however long it waited.
+        opening.askedMs = nowMs;
+      }
       this.unsent.delete(number);
       this.inFlight.add(number);
       send();

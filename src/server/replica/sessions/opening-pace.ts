@@ -4,6 +4,11 @@ export const OPENINGS_PER_TURN = 32;
 /** The applier takes at least 16 commands in a turn, so it catches up with two such servers. */
 export const OPENINGS_PER_BUSY_TURN = 8;
 
+/** An overloaded server has long turns, and the limit must not make handshakes time out. */
+const OPENING_WAIT_MS_MAX = 1_500;
+/** A client gives each server only a part of its session timeout. */
+const WAIT_TIMEOUT_SHARE = 1 / 8;
+
 export interface OpeningPaceOptions {
   readonly turn: EventLoopTurn;
   /** True while decided entries wait to be applied. */
@@ -31,7 +36,8 @@ export class OpeningPace implements Flushable {
   }
 
   /** True if one more opening may be submitted now. Otherwise `onShare` follows. */
-  take(): boolean {
+  take(waitedMs: number, timeoutMs: number): boolean {
+    if (waitedMs >= Math.min(OPENING_WAIT_MS_MAX, timeoutMs * WAIT_TIMEOUT_SHARE)) return true;
     const { turn, isApplying } = this.options;
     if (turn.number !== this.turnNumber) {
       this.turnNumber = turn.number;
