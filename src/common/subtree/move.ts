@@ -229,8 +229,8 @@ async function moveAtomically(
 }
 
 /**
- * Deletes a znode whose children are gone, if it is otherwise as it was read. Its new copy must have
- * the same children, which shows that no move in the opposite direction has marked or deleted it.
+ * Deletes a znode whose children are gone, if it is otherwise as it was read. Its new copy must
+ * have the same children, which shows that no move in the other direction has marked or deleted it.
  */
 function checkedDeletion({ path, stat }: LiveZnode, copy: string): PlannedChange[] | null {
   const { czxid, mzxid, aversion, cversion, numChildren } = stat;

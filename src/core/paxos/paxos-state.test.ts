@@ -5,7 +5,6 @@ import type { Message } from './messages.ts';
 import { PaxosState } from './paxos-state.ts';
 import {
   ballot,
-  configuration,
   endOf,
   logOf,
   optionsOf,

@@ -13,7 +13,7 @@ import {
   segmentsOf,
 } from './configuration.ts';
 import { chainEntries, type Entry, type EntryChecksums, EntryKind } from './entry.ts';
-import { type HardState } from './hard-state.ts';
+import type { HardState } from './hard-state.ts';
 import { InMemoryLog } from './in-memory-log.ts';
 import type { Accept, AcceptSync, Message, Promise1b } from './messages.ts';
 import { emptyOutput, type PaxosOutput } from './output.ts';

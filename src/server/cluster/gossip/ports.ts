@@ -65,7 +65,9 @@ export async function openPorts(options: PortsOptions, incarnation: number): Pro
     keptAddresses: () => receiver?.keptAddresses() ?? [],
     onReceiving: () => receiver?.onReceiving(),
   });
-  const bind = (bound: Receiver): void => void (receiver = bound);
+  const bind = (bound: Receiver): void => {
+    receiver = bound;
+  };
   for (let attempt = 1; ; attempt++) {
     const socket = await datagrams.open({ host, port }, (...args) => receiver?.onPacket(...args));
     try {
