@@ -12,7 +12,7 @@ import { unguardedText } from './guard.ts';
 import { byPath, eachPaced, mapPaced, sortByPath } from './pace.ts';
 import { checkWritable } from './paths.ts';
 import { type CopyPlan, planCopy } from './plan.ts';
-import { type ReadOptions, readSubtree, ZNODE_HEAP_BYTES } from './read.ts';
+import { isSameData, type ReadOptions, readSubtree, ZNODE_HEAP_BYTES } from './read.ts';
 import type { CopyChoices } from './rules.ts';
 import { hasTemporaryEntry } from './temporary-acl.ts';
 import { isRecreation, type LiveZnode, type Stamps, type TreeClient, type Znode } from './tree.ts';
@@ -147,7 +147,6 @@ async function withWholeGuard(plan: CopyPlan, live: readonly LiveZnode[]): Promi
 function withVersions(znode: EarlierZnode, live: LiveZnode | undefined): Znode {
   const { stat, laterVersion, laterAversion } = znode;
   if (live === undefined && laterVersion === undefined && laterAversion === undefined) return znode;
-  const liveStat = live?.stat;
   const next = (
     own: number,
     later: number | undefined,
@@ -159,15 +158,15 @@ function withVersions(znode: EarlierZnode, live: LiveZnode | undefined): Znode {
     const latest = latestVersion(highest, now);
     return isRight && now === latest ? now : versionAfter(latest);
   };
-  const fields = live ? differingFields(live, znode) : NO_FIELDS;
-  const version = next(stat.version, laterVersion, liveStat?.version, !fields.includes('data'));
+  const hasData = live !== undefined && isSameData(live.data, znode.data);
+  const version = next(stat.version, laterVersion, live?.stat.version, hasData);
+  const hasAcl = live !== undefined && !differingFields(live, znode).includes('acl');
   // An interrupted run has left a temporary ACL one version below the right one.
   const isTemporary =
-    laterAversion === undefined && liveStat?.aversion === ((stat.aversion - 1) | 0);
+    laterAversion === undefined && live?.stat.aversion === ((stat.aversion - 1) | 0);
   const aversion = isTemporary
     ? stat.aversion
-    : next(stat.aversion, laterAversion, liveStat?.aversion, !fields.includes('acl'));
-  if (version === stat.version && aversion === stat.aversion) return znode;
+    : next(stat.aversion, laterAversion, live?.stat.aversion, hasAcl);
   return { ...znode, stat: { ...stat, version, aversion } };
 }
 
@@ -192,12 +191,11 @@ function contradicts(
   { zxid, timeMs, explained }: Earlier,
 ): boolean {
   const isSameTime = then?.stat.ctime === ctime;
-  // With the same time and a later zxid, an earlier undo has created it again.
-  const isMissing =
-    czxid <= zxid
-      ? !isSameTime || then?.czxid !== czxid
-      : !isSameTime && ctime < timeMs - SKEW_MS_MAX;
-  return isMissing && !isEphemeral && !explained.has(`${czxid} ${ctime}`);
+  if (isEphemeral) return false;
+  if (explained.has(`${czxid} ${ctime}`)) return false;
+  if (czxid <= zxid) return !isSameTime || then?.czxid !== czxid;
+  // An earlier undo has created it again with the same time.
+  return ctime < timeMs - SKEW_MS_MAX && !isSameTime;
 }
 
 /**

@@ -37,8 +37,6 @@ import type { ZnodeRows } from './rows.ts';
 const SLASH = 0x2f;
 const CONTAINER_OWNER_HIGH: number = 0x80000000 | 0;
 const TTL_TOP_BYTE = 0xff;
-/** A new buffer for each path would cost more than the path. */
-const pathWriter = new Writer();
 
 /** What can be read of a znode, given its row. */
 export abstract class ZnodeReader {
@@ -198,9 +196,9 @@ export abstract class ZnodeReader {
   }
 
   pathString(row: Row): string {
-    pathWriter.clear();
-    this.writePath(row, pathWriter);
-    return utf8Decode(pathWriter.bytes, 0, pathWriter.at);
+    const writer = new Writer();
+    this.writePath(row, writer);
+    return utf8Decode(writer.bytes, 0, writer.at);
   }
 
   /** The 68 bytes of the client's Stat. */
