@@ -124,6 +124,14 @@ it('lists only the source at the end, unless the destination hides a new znode',
   expect(await second.stop()).toMatchObject({ code: 1, out: expect.not.stringMatching('equals') });
 });
 
+it('fails if another client changes a copy and then hides it', async () => {
+  await using zk = await connect(streaming.connectString);
+  await build(zk, '/hidden', { '/a': '1' });
+  const { stop } = await follow(streaming, '/hidden', '/hidden');
+  await there.setACL('/hidden/a', [{ scheme: 'ip', id: '10.0.0.1', perms: 31 }]);
+  expect(await stop()).toMatchObject({ code: 1, out: expect.not.stringMatching('equals') });
+});
+
 it('fails when its terminal hangs up', async () => {
   const zk = await connect(streaming.connectString);
   await zk.create('/hangup');
