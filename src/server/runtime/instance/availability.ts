@@ -229,6 +229,8 @@ export class EnsembleAvailability implements Availability {
   private get isCalm(): boolean {
     const { isDynamic, disk, replica } = this.options;
     if (isDynamic || !this.isInContact || this.mayRefuseClients || !disk.isCalm) return false;
+    // An overdue confirmation may be the start of a loss of contact.
+    if (this.isConfirmed && this.isolatedMs > CHECK_INTERVAL_MS) return false;
     return replica.liveness.lag.lagMs === 0 && !this.lag.isBehind;
   }
 
