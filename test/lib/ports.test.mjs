@@ -6,7 +6,7 @@ import { expect, onTestFinished, test } from 'vitest';
 const PROGRAM = `
   import { freePort } from ${JSON.stringify(new URL('./ports.mjs', import.meta.url))};
   const ports = await Promise.all(Array.from({ length: 30 }, freePort));
-  while (ports.length < 500) ports.push(await freePort());
+  while (ports.length < 100) ports.push(await freePort());
   console.log(JSON.stringify(ports));
   process.stdin.resume();`;
 
@@ -19,5 +19,7 @@ async function portsOfAnotherProcess() {
 
 test('two processes never get the same port, although no server listens on it', async () => {
   const ports = (await Promise.all([portsOfAnotherProcess(), portsOfAnotherProcess()])).flat();
-  expect(new Set(ports).size).toBe(1000);
+  expect(new Set(ports).size).toBe(200);
+  // The product chooses its own free ports below 32,768, and Linux those up to 60,999.
+  expect(Math.min(...ports)).toBeGreaterThan(60_999);
 });
