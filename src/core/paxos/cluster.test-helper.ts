@@ -268,10 +268,7 @@ export class PaxosCluster implements World {
     const { paxos } = member;
     if (paxos?.status.role === 'leader' || paxos?.status.decidedSlot !== member.applied)
       return false;
-    // Like a server, it starts over.
-    this.crash(member);
     member.install(anchor, configuration);
-    this.start(member);
     return true;
   }
 }

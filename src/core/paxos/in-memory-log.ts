@@ -89,6 +89,12 @@ export class InMemoryLog {
     this.ends.splice(0, count);
   }
 
+  /** Restarts empty after a snapshot. */
+  restart(base: Anchor): void {
+    this.base = base;
+    this.entries.length = this.ends.length = 0;
+  }
+
   /** Entries from `fromSlot` on: at least one, then as many as fit in `bytesMax`. */
   slice(fromSlot: number, bytesMax: number): Entry[] {
     const found: Entry[] = [];

@@ -360,12 +360,14 @@ export class PaxosNode {
     }
   }
 
-  /** Replaces a stopped replica's log with a snapshot whose entry the log does not have. */
+  /** Replaces the log with a snapshot whose entry the log does not have. */
   install(anchor: Anchor, configuration: Configuration): void {
     const own = this.storage.at(anchor.slot);
     // Entries accepted after a different entry than the chosen one can no longer be chosen.
     if (own !== null && hashKey(own.hash) !== hashKey(anchor.hash)) this.acknowledged = null;
     this.storage.install(anchor, configuration);
+    this.applied = anchor.slot;
+    this.step((paxos) => paxos.installed(anchor, configuration));
   }
 
   receive(from: number, message: Message): void {

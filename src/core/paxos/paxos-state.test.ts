@@ -5,6 +5,7 @@ import type { Message } from './messages.ts';
 import { PaxosState } from './paxos-state.ts';
 import {
   ballot,
+  configuration,
   endOf,
   logOf,
   optionsOf,
@@ -21,7 +22,13 @@ function enter(core: PaxosState, letters: string, chosen: number, configurationI
 }
 
 it('a replica is alone exactly while its configuration has no other member', () => {
-  expect([coreOf({ voters: [1] }).isAlone, coreOf().isAlone]).toEqual([true, false]);
+  const core = coreOf({ voters: [1] });
+  expect([core.isAlone, coreOf().isAlone]).toEqual([true, false]);
+  core.restart(endOf('a'), configuration(2));
+  expect(core.isAlone).toBe(false);
+  core.written(1);
+  core.restart(endOf('ab'), configuration(3, [1]));
+  expect(core.isAlone).toBe(true);
 });
 
 it('reports a corrupt entry among those that a new leader replaces', () => {
@@ -163,11 +170,23 @@ describe('a stop-sign', () => {
   it.each([
     [2, true],
     [3, false],
-  ])('of configuration %i in the log: that of 3 is lacking: %s', (id, lacks) => {
+  ])('of configuration %i, in the log or a snapshot: that of 3 is lacking: %s', (id, lacks) => {
     const appending = coreOf({ configurationId: 3, lacksStopSign: true });
     appending.append(logOf(`${id}`));
-    expect(appending.lacksStopSign).toBe(lacks);
+    const installing = coreOf({ configurationId: 3, lacksStopSign: true });
+    installing.restart(endOf('ab'), configuration(id));
+    expect([appending.lacksStopSign, installing.lacksStopSign]).toEqual([lacks, lacks]);
   });
+});
+
+it.each([
+  ['this configuration keeps', 1, { accepted: ballot(1, 2), isCorrupt: true }],
+  ['a later configuration resets', 2, { accepted: NO_BALLOT, isCorrupt: false }],
+])('a snapshot of %s the accepted ballot and the damage', (_, id, expected) => {
+  const core = coreOf({ log: 'a', isCorrupt: true });
+  core.restart(endOf('abc'), configuration(id));
+  const { accepted, isCorrupt, decided, configurationId } = core;
+  expect([{ accepted, isCorrupt }, decided, configurationId]).toEqual([expected, 3, id]);
 });
 
 describe('memory', () => {

@@ -13,7 +13,7 @@ import {
   segmentsOf,
 } from './configuration.ts';
 import { chainEntries, type Entry, type EntryChecksums, EntryKind } from './entry.ts';
-import type { HardState } from './hard-state.ts';
+import { type HardState, stateIn } from './hard-state.ts';
 import { InMemoryLog } from './in-memory-log.ts';
 import type { Accept, AcceptSync, Message, Promise1b } from './messages.ts';
 import { emptyOutput, type PaxosOutput } from './output.ts';
@@ -432,6 +432,26 @@ export class PaxosState {
       same = entry.slot;
     }
     return same;
+  }
+
+  /** Restarts the log after a durable snapshot. No write may be in flight. */
+  restart(anchor: Anchor, configuration: Configuration): void {
+    assert(this.writesDurable === this.writesHandedOut, 'a snapshot came between two writes');
+    assert(anchor.slot > this.delivered, 'a snapshot that leads back');
+    assert(!this.log.agreesWith(anchor), 'a snapshot of what the log holds');
+    this.log.restart(anchor);
+    this.stopSigns = [];
+    this.switches = [];
+    this.inSync = false;
+    this.delivered = this.durable = anchor.slot;
+    this.chosen = Math.max(this.chosen, anchor.slot);
+    if (configuration.id >= this.configurationId) this.lacksStopSign = false;
+    if (configuration.id <= this.configurationId) return;
+    const state = stateIn(configuration, this.hardState());
+    this.accepted = state.accepted;
+    this.isCorrupt = false;
+    this.setConfiguration(configuration);
+    this.saveState();
   }
 
   /** Records that the log of the accepted ballot's leader is chosen up to `slot`. */

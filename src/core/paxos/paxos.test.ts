@@ -26,8 +26,9 @@ it('a leader names itself as the leader, and has no output while it is idle', ()
   expect(paxos.drain()).toBe(NO_OUTPUT);
 });
 
-it('a follower cannot propose', () => {
+it('a follower cannot propose, and a leader cannot install a snapshot', () => {
   expect(() => following().propose()).toThrow('only a leader proposes');
+  expect(() => leading().paxos.installed(endOf('abc'), configuration(1))).toThrow('a leader has');
 });
 
 it("a follower knows the leader's decided slot until the leader disconnects", () => {

@@ -2,6 +2,7 @@ import type { Anchor } from '../../common/base/anchor.ts';
 import { unreachable } from '../../common/base/assert.ts';
 import { Acceptor, NO_PROBE } from './acceptor.ts';
 import { type Ballot, compareBallots, sameBallot } from './ballot.ts';
+import type { Configuration } from './configuration.ts';
 import { Election, type ElectionResult } from './election.ts';
 import { chainEntries, type Unchained } from './entry.ts';
 import { Leader } from './leader.ts';
@@ -141,8 +142,7 @@ export class Paxos {
   /**
    * Learns a chosen anchor and the chosen entries after it, from any source. Returns false if they
    * do not fit the log or add nothing. With no entries, it marks a snapshot's anchor as chosen: if
-   * the log agrees with the anchor, the snapshot must not be installed, because the log may hold
-   * later entries that were chosen with this replica's vote.
+   * the log agrees with the anchor, the snapshot is not needed.
    */
   learn(after: Anchor, entries: readonly Unchained[], hash: Uint8Array): boolean {
     const { core } = this;
@@ -161,6 +161,18 @@ export class Paxos {
     if (wasPreparing) this.election.start();
     this.settle();
     return true;
+  }
+
+  /**
+   * Restarts the log after an installed snapshot. No write may be in flight. Call it only if
+   * `learn` did not know the anchor: after a matching anchor, the log may hold entries that were
+   * chosen with this replica's vote.
+   */
+  installed(anchor: Anchor, configuration: Configuration): void {
+    if (this.shared.leading !== null) throw new Error('a leader has nothing to install');
+    this.stepDown();
+    this.core.restart(anchor, configuration);
+    this.settle();
   }
 
   /**

@@ -313,10 +313,16 @@ export const PLANTED_BUGS: readonly PlantedBug[] = [
     'accepted entries are never lost',
     1500,
     {
-      ...broken((_, paxos) => {
+      ...broken(({ core }, paxos) => {
         replaceMethod(paxos, 'learn', (learn) => (...args) => {
           const entries = args[1] as unknown as readonly Entry[];
           return entries.length > 0 && learn(...args);
+        });
+        replaceMethod(paxos, 'installed', (installed) => (...args) => {
+          const { agreesWith } = core.log;
+          core.log.agreesWith = () => false;
+          installed(...args);
+          core.log.agreesWith = agreesWith;
         });
       }),
     },
