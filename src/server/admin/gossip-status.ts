@@ -14,7 +14,7 @@ export interface GossipMemberStatus extends MemberRow {
  */
 export function gossipMembers(agent: GossipAgent | null): GossipMemberStatus[] {
   if (agent === null) return [];
-  const [own, ...others] = agent.driver?.gossip.rows ?? [];
+  const [own, ...others] = agent.driver?.members() ?? [];
   if (own === undefined) return [];
   const self = { ...own, meta: agent.currentMeta };
   const rows = [self, ...others];

@@ -303,7 +303,7 @@ export class Tree extends ZnodeReader implements TreeParts {
 
   /**
    * Removes a leaf that is on no list. The caller updates the parent's pzxid. With `keepsRow`, the
-   * row stays in `removed` until `freeOneRemoved`.
+   * row stays in `removed` until `freeRemoved`.
    */
   remove(row: Row, keepsRow = false): void {
     const rows = this.rows;
@@ -323,11 +323,8 @@ export class Tree extends ZnodeReader implements TreeParts {
     else this.free(row);
   }
 
-  /** False if no removed row is left. */
-  freeOneRemoved(): boolean {
-    if (this.removed.isEmpty) return false;
-    this.free(this.removed.shift());
-    return true;
+  freeRemoved(): void {
+    while (!this.removed.isEmpty) this.free(this.removed.shift());
   }
 
   private free(row: Row): void {

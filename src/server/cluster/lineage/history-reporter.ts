@@ -54,7 +54,6 @@ export class LocalHistoryReporter {
   private readonly quorumLostMs: number;
   /** When this server last had a leader. */
   leaderMs: number = Number.NEGATIVE_INFINITY;
-  private wasLed = false;
   /** Cached, because a peer's question is answered at once, and reading the log takes time. */
   private position: ReplicaPosition | null = null;
 
@@ -78,20 +77,13 @@ export class LocalHistoryReporter {
     this.instance = null;
   }
 
-  /** Call it regularly, and before the instance ends. */
+  /** Call it regularly, and before the instance ends: an outage counts from the last call. */
   noteLeader(): void {
-    const { isLed, instance } = this;
-    const nowMs = this.clock.monotonicMs();
-    if (isLed) this.leaderMs = nowMs;
-    // The last call may be seconds old.
-    else if (this.wasLed && instance !== null)
-      this.leaderMs = Math.max(this.leaderMs, instance.replica.stats.lookingSinceMs ?? nowMs);
-    this.wasLed = isLed;
+    if (this.isLed) this.leaderMs = this.clock.monotonicMs();
   }
 
   describe(): Description {
     const { instance, position } = this;
-    this.noteLeader();
     const leaderlessMs = this.isLed ? 0 : this.clock.monotonicMs() - this.leaderMs;
     const hasLeader = leaderlessMs < this.quorumLostMs;
     const paxos = instance?.replica.paxos;

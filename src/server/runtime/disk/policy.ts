@@ -150,13 +150,7 @@ export class DiskFaultPolicy {
     return this.detachedChecks >= DETACHED_CHECKS_BEFORE_DISCONNECT;
   }
 
-  /** The last check has found no fault. */
-  get isCalm(): boolean {
-    const checks = this.stalledChecks + this.heldUpChecks + this.fullChecks;
-    return checks === 0 && !this.isQuorumFull && !this.options.isDetached();
-  }
-
-  /** Call on a server that has peers to fail over to, and every 100 ms unless it `isCalm`. */
+  /** Call every 100 ms on a server that has peers to fail over to. */
   check(): void {
     const { logger, replica, hasDiskSpace } = this.options;
     this.checkQuorum();
