@@ -9,6 +9,10 @@ import { figuresOf, sourcesOf, TABLES, tableText } from './tables.mjs';
 
 const read = (path) => readFileSync(new URL(`../../${path}`, import.meta.url), 'utf8');
 const published = PAGES.map(read).join('');
+/** A table whose figures are outdated has only its markers, until it is measured again. */
+const publishedTables = [...published.matchAll(/<!-- bench:(\w+) -->(.*?)<!-- \/bench -->/gs)]
+  .map(([, name, text]) => ({ name, text }))
+  .filter(({ name, text }) => name in TABLES && !text.includes('has no current figures'));
 const { version } = JSON.parse(read('package.json'));
 const machine = { ...machineFacts(false), node: `v${LTS}.0.0` };
 const all = Object.fromEntries(Object.keys(PARTS).map((name) => [name, resultOf('other', '', {})]));
@@ -34,7 +38,7 @@ test('the pages have a marker for every section', () => {
 test.runIf(published.includes(`Measured with Quoll ${version} `))(
   'the pages have every row (npm run bench:manual)',
   () => {
-    const titles = Object.values(TABLES).flatMap(({ rows }) => Object.keys(rows));
+    const titles = publishedTables.flatMap(({ name }) => Object.keys(TABLES[name].rows));
     expect(titles.filter((title) => !published.includes(`\n| ${title} | `))).toEqual([]);
   },
 );
@@ -133,9 +137,8 @@ test('each table names the version of its own results', () => {
 });
 
 test('each published table names its version', () => {
-  const blocks = [...published.matchAll(/<!-- bench:(\w+) -->(.*?)<!-- \/bench -->/gs)];
-  const unnamed = blocks.filter(([, name, text]) => name in TABLES && !/with Quoll \d/.test(text));
-  expect(unnamed.map(([, name]) => name)).toEqual([]);
+  const unnamed = publishedTables.filter(({ text }) => !/with Quoll \d/.test(text));
+  expect(unnamed.map(({ name }) => name)).toEqual([]);
 });
 
 test('the heap that the run has found stands beside the figures for memory', () => {

@@ -99,10 +99,21 @@ describe('the report', () => {
   });
 
   describe('of some rows', () => {
-    const page = readFileSync(new URL('../results.md', import.meta.url), 'utf8');
     const all = { ...CLIENT_ROWS, ...TREE_ROWS };
-    const textOf = (...results) =>
-      report(all, results, { ...options, rows: Object.keys(all) }, publishedRows(page));
+    const allOptions = { ...options, rows: Object.keys(all) };
+    const earlier = Object.entries(all).flatMap(([row, plan]) =>
+      Object.keys(plan(options.scale).steps).map((step) => ({
+        ...key,
+        row,
+        step,
+        machine: { commit: 'old' },
+        version: '8',
+        figures,
+      })),
+    );
+    const marker = '<!-- scale: written by npm run bench:scale -- --report --markdown -->';
+    const page = `${marker}\n\n${report(all, earlier, allOptions)}\n\n<!-- end of results -->\n`;
+    const textOf = (...results) => report(all, results, allOptions, publishedRows(page));
 
     it('keeps the published figures of the others', () => {
       expect(page).toContain(`-->\n\n${textOf()}\n\n<!--`);

@@ -41,7 +41,7 @@ const GUIDES: Readonly<Record<string, string>> = {
   'quoll tenants': 'operating/tenants.md',
   'quoll preflight': 'migrating/from-zookeeper.md#prepare',
   'quoll cutover': 'migrating/preloading.md',
-  'quoll cancel-take-over': 'migrating/troubleshooting.md#cancel-a-take-over',
+  'quoll cancel-take-over': 'migrating/from-zookeeper.md#cancel-a-take-over',
   'quoll move-from-debian': 'migrating/debian.md',
   'quoll import': 'migrating/import-and-export.md#import',
   'quoll hand-back': 'migrating/go-back.md',

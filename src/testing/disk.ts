@@ -72,6 +72,10 @@ export class PausableDisk implements Disk {
     return this.hear(this.inner.idOf(path));
   }
 
+  versionOf(directory: string): Promise<string | null> {
+    return this.hear(this.inner.versionOf(directory));
+  }
+
   isWritable(path: string): Promise<boolean> {
     return this.hear(this.inner.isWritable(path));
   }

@@ -22,11 +22,11 @@ const BUDGETS = {
   'multi of ten writes': 2_464,
   'write through a follower': 3_569,
   'watch event': 101,
-  'idle minute': 1_975_000,
-  'idle minute with 3,000 sessions': 15_660_000,
+  'idle minute': 1_670_000,
+  'idle minute with 3,000 sessions': 14_910_000,
 };
 /** The instants at which a server has something to do, added up for all three. */
-const WAKE_UP_BUDGETS = { 'idle minute': 4_750, 'idle minute with 3,000 sessions': 25_900 };
+const WAKE_UP_BUDGETS = { 'idle minute': 4_580, 'idle minute with 3,000 sessions': 25_800 };
 const ALLOWANCE = 0.03;
 /** An optimizer removes allocations at unpredictable times, and its inlined calls go uncounted. */
 const FLAGS = ['--no-opt', '--no-maglev', '--sampling-heap-profiler-suppress-randomness'];

@@ -65,7 +65,11 @@ function addOptionalParts(status: ProcessStatus): void {
   });
   const archive = withZeros({ isBehind: false, conditions: [] });
   Object.defineProperties(status, {
-    gossip: { value: { driver: { members: () => [], frames: { dropped: NO_DROPS } } } },
+    gossip: {
+      value: {
+        driver: { gossip: { rows: [] }, ports: { streams: {}, frames: { dropped: NO_DROPS } } },
+      },
+    },
     archive: { value: archive },
     tls: { value: () => withZeros({}) },
   });

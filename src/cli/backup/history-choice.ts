@@ -42,7 +42,7 @@ export async function chooseHistories(
   const successor = archive.successorOf(chosen);
   if (id !== undefined && successor !== undefined) {
     warn(
-      `history ${chosen.id} was replaced by ${successor.id}, and lacks the writes since then. Unless that was a rehearsal, choose the newest history in "quoll archive list"`,
+      `history ${chosen.id} was replaced by ${successor.id}, and lacks the writes since then. Unless that was a test restore, choose the newest history in "quoll archive list"`,
     );
   }
   return lineage.slice(until === undefined ? -1 : indexAt(lineage, until, id !== undefined));
@@ -62,14 +62,14 @@ async function clusterIdIn(dataDir: string): Promise<string | null> {
 
 /**
  * Adds the command for each history to the refusal of an archive with several. The operator must
- * choose, because a clone or a rehearsal can have both the highest zxid and the latest upload.
+ * choose, because a clone or a test restore can have both the highest zxid and the latest upload.
  */
 export function withHistoryCommands(error: unknown, typed: TypedCommand): unknown {
   if (!(error instanceof SeveralHistoriesError)) return error;
   const lines = error.histories
     .flatMap((history) => [descriptionOf(history, error), `  ${choiceOf(history, typed)}`])
     .map((line) => `\n  ${printable(line)}`);
-  const advice = `A rehearsal cannot be told from a real restore, so choose one with --history:${lines.join('')}`;
+  const advice = `A test restore cannot be told from a real one, so choose one with --history:${lines.join('')}`;
   return unusable(error.file, error.what, advice);
 }
 

@@ -52,7 +52,7 @@ export function registerExport(program: Command, { terminal }: CommandContext): 
     .option('--into <dir>', 'the directory for the export: empty, absent or an earlier export')
     .option('-n, --dry-run', 'only print the refusals and warnings; the server may be running')
     .option('--data-log-dir <dir>', "Quoll's dataLogDir, when the log is kept elsewhere")
-    .option('--no-fence', 'for a rehearsal: let Quoll start on the source again')
+    .option('--no-fence', 'for a trial copy: let Quoll start on the source again')
     .option('--drop-policy', 'export although ZooKeeper will not enforce the tenant policy')
     .option('--accept-loss', 'export although the log is corrupt, and may lack acknowledged writes')
     .option('--json', 'print the result as JSON')

@@ -1,6 +1,7 @@
 import { PassThrough, Readable } from 'node:stream';
-import { afterAll, expect, it } from 'vitest';
+import { afterAll, expect, it, onTestFinished, vi } from 'vitest';
 import { build, contents, exactly, raise } from '../../../test/kit/subtree.test-helper.ts';
+import { RawSession } from '../../client/raw.ts';
 import { Prng } from '../../common/base/prng.ts';
 import { connect } from '../../entry/client.ts';
 import { startServer } from '../../entry/testing.ts';
@@ -107,6 +108,28 @@ it.each([
   await zk.close();
   expect(await ended).toMatchObject({ code: 0 });
   expect(await contents(there, to)).toEqual({ '': '', '/orders': '2' });
+});
+
+it('lists only the source at the end, unless the destination hides a new znode', async () => {
+  await using zk = await connect(streaming.connectString);
+  await build(zk, '/listed', { '/a': '1' });
+  const first = await follow(streaming, '/listed', '/listed');
+  await zk.create('/listed/b');
+  const list = vi.spyOn(RawSession.prototype, 'list');
+  onTestFinished(() => list.mockRestore());
+  expect(await first.stop()).toMatchObject({ code: 0 });
+  expect(list.mock.calls.filter(([path]) => path === '/listed')).toHaveLength(1);
+  const second = await follow(streaming, '/listed', '/hiding');
+  await there.create('/hiding/a/x', '', { acl: [{ scheme: 'ip', id: '10.0.0.1', perms: 31 }] });
+  expect(await second.stop()).toMatchObject({ code: 1, out: expect.not.stringMatching('equals') });
+});
+
+it('fails if another client changes a copy and then hides it', async () => {
+  await using zk = await connect(streaming.connectString);
+  await build(zk, '/hidden', { '/a': '1' });
+  const { stop } = await follow(streaming, '/hidden', '/hidden');
+  await there.setACL('/hidden/a', [{ scheme: 'ip', id: '10.0.0.1', perms: 31 }]);
+  expect(await stop()).toMatchObject({ code: 1, out: expect.not.stringMatching('equals') });
 });
 
 it('fails when its terminal hangs up', async () => {

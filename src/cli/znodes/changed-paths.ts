@@ -63,6 +63,12 @@ export class ChangedPaths {
     }
   }
 
+  /** A watch misses new ACLs. A stream misses only unreadable znodes, which change the count. */
+  async hasSeenAll(znodes: number): Promise<boolean> {
+    if (this.stream === null) return false;
+    return (await this.zk.getAllChildrenNumber(this.root).catch(() => null)) === znodes - 1;
+  }
+
   async take(): Promise<Changed> {
     await this.open();
     const { changed } = this;

@@ -287,7 +287,10 @@ class ContinuousCopy {
     const pass = async (): Promise<void> => {
       await drain();
       if (isHeld()) return;
-      const [source] = await Promise.all([mirror.readSource(), mirror.verifyAll()]);
+      const verified = this.destination
+        .hasSeenAll(mirror.size)
+        .then((isKnown) => (isKnown ? undefined : mirror.verifyAll()));
+      const [source] = await Promise.all([mirror.readSource(true), verified]);
       // ZooKeeper has no event for a new ACL, so this is where one is copied.
       const differences = (await mirror.updateAll(source)) + (await drain()) + mirror.stale.size;
       isEqual = differences === 0 && !isHeld();

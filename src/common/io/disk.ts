@@ -140,6 +140,11 @@ export interface Disk {
   /** Tells a file or directory from another one at the same path. Null if there is none. */
   idOf(path: string): Promise<string | null>;
   /**
+   * Changes with the directory's id and with its entries, though a second change within the file
+   * system's resolution of time may not show. Null if there is no such directory.
+   */
+  versionOf(directory: string): Promise<string | null>;
+  /**
    * False if permissions or a read-only file system keep this process from changing the file or
    * directory. True if it does not exist. May create and remove a temporary file in a directory.
    */

@@ -2,10 +2,8 @@
 export interface ScheduleEntry {
   /** The owner may pass another period, which it derives from the configuration. */
   readonly periodMs: number;
-  /** The period while the task has nothing to do. See `PeriodicTask.rest`. */
+  /** The period while the task has nothing to do and nothing changes. See `PeriodicTask.rest`. */
   readonly idlePeriodMs?: number;
-  /** It does not run early to share a wake-up. */
-  readonly isPunctual?: true;
   /** Its first run comes within one period, and may come at once. */
   readonly startsEarly?: true;
 }
@@ -29,7 +27,7 @@ const TABLE = {
   // On members and dynamic observers.
   consensus: { periodMs: 20 }, // Sleeps until the next heartbeat without an election or a write.
   sessionReports: { periodMs: 100 }, // `quoll.heartbeatIntervalMs`
-  availability: { periodMs: 100 },
+  availability: { periodMs: 100, idlePeriodMs: 500 },
 
   // On members.
   leaderPlacement: { periodMs: 100, idlePeriodMs: 500 },
@@ -39,7 +37,7 @@ const TABLE = {
   admission: { periodMs: 500 },
   peerNotes: { periodMs: 1_000 },
   quorumCheck: { periodMs: 1_000 },
-  lineage: { periodMs: 1_000, startsEarly: true }, // A successor waits only `ancestorCallMs`.
+  lineage: { periodMs: 1_000, idlePeriodMs: 5_000, startsEarly: true }, // See `ancestorCallMs`.
   loopbackCheck: { periodMs: 3_000 }, // Grows with the election timeout.
 
   // On dynamic observers.
@@ -51,7 +49,7 @@ const TABLE = {
   quorumPortRetry: { periodMs: 5_000 },
 
   // With gossip.
-  gossip: { periodMs: 50, isPunctual: true }, // Sleeps until its next probe or message is due.
+  gossip: { periodMs: 50 }, // Sleeps until its next probe or message is due.
   gossipMetadata: { periodMs: 1_000 },
   gossipStreams: { periodMs: 1_000 },
   gossipKeys: { periodMs: 1_000 },

@@ -43,8 +43,8 @@ export class PeriodicTask {
   private readonly body: TaskBody;
   /** Runs fall on multiples of this. */
   private readonly stepMs: number;
-  /** When the last run was due. */
-  private lastDueAtMs: number;
+  /** When the last run was due. The next one may come early, but not before this time. */
+  lastDueAtMs: number;
   /** The periods up to this time have had a run, were missed, or are counted as skipped. */
   private countedUntilMs: number;
   private skipped = 0;
@@ -101,11 +101,6 @@ export class PeriodicTask {
     const { skipped } = this;
     this.skipped = 0;
     return skipped;
-  }
-
-  /** True if the next run may happen now, because the time of the last one has passed. */
-  mayRunEarly(nowMs: number): boolean {
-    return this.lastDueAtMs <= nowMs && this.entry.isPunctual !== true;
   }
 
   /** Missed runs are not repeated. */
@@ -196,7 +191,7 @@ export class Scheduler {
     this.setTimer();
   }
 
-  /** The leader, the membership or a connection to a peer has changed. Ends the tasks' rest. */
+  /** An input of the resting tasks has changed, such as the leader or a connection. Wakes them. */
   noteChange(): void {
     this.changedMs = this.nowMs;
     for (const task of this.tasks) if (task.entry.idlePeriodMs !== undefined) task.wake();
@@ -239,7 +234,7 @@ export class Scheduler {
     try {
       for (const task of this.tasks) {
         const leftMs = task.dueMs - wokenMs;
-        if (leftMs > 0 && !(leftMs < earlyMs && task.mayRunEarly(wokenMs))) continue;
+        if (leftMs > 0 && !(leftMs < earlyMs && task.lastDueAtMs <= wokenMs)) continue;
         task.run(nowMs);
         // The process may have stalled in that task, which the remaining ones must be told.
         nowMs = Math.max(nowMs, this.clock.monotonicMs() - this.startedAtMs);

@@ -100,7 +100,7 @@ function gathering<T, R>(
 }
 
 /** Null if the request certainly had no effect. */
-function unlessRefused<T>(request: Promise<T>): Promise<T | null> {
+export function unlessRefused<T>(request: Promise<T>): Promise<T | null> {
   return request.catch((error: unknown) => {
     if (error instanceof SubtreeError && !isInDoubt(error)) return null;
     throw error;

@@ -14,9 +14,9 @@ import { byPath, eachPaced, mapPaced, sortByPath } from './pace.ts';
 import { absolutePath, isReserved, rebase, somePaths } from './paths.ts';
 import { PhaseRunner } from './phase-runner.ts';
 import type { CopyPlan } from './plan.ts';
-import { findZnode, isLeftOut, type ReadOptions, readSubtree } from './read.ts';
+import { findZnode, isLeftOut, type ReadOptions, type Recall, readSubtree } from './read.ts';
 import type { CopyChoices } from './rules.ts';
-import type { LiveZnode, Stamps, SubtreeLocation } from './tree.ts';
+import { counterOf, type LiveZnode, type Stamps, type SubtreeLocation } from './tree.ts';
 import { applyRound } from './write.ts';
 
 /** The server removes containers and TTL znodes by itself, which can fail a round or two. */
@@ -72,8 +72,15 @@ export class SubtreeMirror {
     return this.copies.size;
   }
 
-  readSource(): Promise<readonly LiveZnode[]> {
-    return this.readAll(this.from);
+  /** With `isFollowed`, no event has been missed, so a stat shows whether a value is still right. */
+  readSource(isFollowed = false): Promise<readonly LiveZnode[]> {
+    const recall = async (path: string): Promise<LiveZnode | null> => {
+      const copy = this.copies.get(this.copyPath(path));
+      const stat = copy && (await this.from.tree.stat(path));
+      if (stat?.ephemeralOwner !== 0n || !copy || !hasSameStamps(copy.stat, stat)) return null;
+      return { ...copy, path, stat, counter: counterOf(stat) };
+    };
+    return this.readAll(this.from, isFollowed && !this.options.isSourceExact ? recall : undefined);
   }
 
   /** Reads the destination, and fails unless it is what the first copy has made it. */
@@ -108,10 +115,7 @@ export class SubtreeMirror {
   async verifyAll(): Promise<void> {
     await this.settle();
     const znodes = await this.readAll(this.to);
-    await eachPaced(znodes, (znode) => {
-      this.checkCopy(znode.path, znode);
-      this.copies.set(znode.path, znode);
-    });
+    await eachPaced(znodes, (znode) => this.checkCopy(znode.path, znode));
     this.rootCzxid = znodes[0]?.stat.czxid ?? -1;
     if (znodes.length === this.copies.size) return;
     const found = await byPath(znodes);
@@ -156,8 +160,13 @@ export class SubtreeMirror {
     return this.write(await sortByPath(changed.concat(gone)));
   }
 
-  private async readAll({ tree, path }: SubtreeLocation): Promise<readonly LiveZnode[]> {
-    return (await unless(readSubtree(tree, path, this.options), 'noNode'))?.znodes ?? [];
+  private async readAll(
+    { tree, path }: SubtreeLocation,
+    recall?: Recall,
+  ): Promise<readonly LiveZnode[]> {
+    return (
+      (await unless(readSubtree(tree, path, { ...this.options, recall }), 'noNode'))?.znodes ?? []
+    );
   }
 
   private sourcePath(path: string): string {
@@ -186,6 +195,7 @@ export class SubtreeMirror {
     return new ConcurrentWriteError(`another client wrote to ${path} in the destination`);
   }
 
+  /** Keeps what it has found, so that the source is compared with what the destination stores. */
   private checkCopy(path: string, found: LiveZnode | null): void {
     const copy = this.copies.get(path);
     if (found === null && copy === undefined) return;
@@ -195,8 +205,9 @@ export class SubtreeMirror {
       return;
     }
     const isCounted = path === '/' || (found?.counter ?? 0) <= (copy?.counter ?? 0);
-    if (!isSameZnode(found, copy) || found?.stat.aversion !== copy?.stat.aversion || !isCounted)
+    if (!found || !copy || !hasSameStamps(found.stat, copy.stat) || !isCounted)
       throw this.foreignWrite(path);
+    this.copies.set(path, found);
   }
 
   /** Finds out how far a failed round got. */
@@ -346,12 +357,14 @@ function isSameZnode(a: Stamped, b: Stamped): boolean {
   return Boolean(a) && a?.stat.ctime === b?.stat.ctime && a?.stat.version === b?.stat.version;
 }
 
+function hasSameStamps(a: Stamps, b: Stamps): boolean {
+  return a.ctime === b.ctime && a.version === b.version && a.aversion === b.aversion;
+}
+
 /** Spares the planner the znodes that have not changed. */
 function isCurrent(copy: Copy, znode: LiveZnode): boolean {
-  const own = copy.stat;
-  const { version, aversion } = znode.stat;
-  const isSame = own.version === version && own.aversion === aversion;
-  return isSame && copy.counter === znode.counter && !znode.isEphemeral && canBecome(copy, znode);
+  const isSame = hasSameStamps(copy.stat, znode.stat) && copy.counter === znode.counter;
+  return isSame && !znode.isEphemeral && canBecome(copy, znode);
 }
 
 /** The source is live, so a target has its whole stat. */

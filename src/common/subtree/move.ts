@@ -1,10 +1,11 @@
 import { parentPath } from '../base/path.ts';
+import { ANY_VERSION } from '../base/znode-version.ts';
 import { Err } from '../protocol/constants.ts';
 import { ATOMIC_CHANGES_MAX, fitsOneRequest } from './batches.ts';
 import { checkPlan, checkRemoval, mayMergeWrites, type Work } from './check.ts';
 import { changesOfSteps } from './counters.ts';
 import { ConcurrentWriteError, hasCode, requestError, SubtreeError, unless } from './errors.ts';
-import { type MergedReads, mergedCommit, mergedReads } from './merger.ts';
+import { type MergedReads, mergedCommit, mergedReads, unlessRefused } from './merger.ts';
 import { isMarker, isStaying, MoveMarkers, unmarkedError } from './move-markers.ts';
 import { checkSeparatePaths, checkSeparateZnodes } from './overlap.ts';
 import { byPath, deepestFirst, mapPaced } from './pace.ts';
@@ -12,6 +13,7 @@ import { checkWritable, rebase, somePaths, withAncestors } from './paths.ts';
 import { PhaseRunner, type StepOptions, windowsOf } from './phase-runner.ts';
 import { type CopyPlan, planCopy } from './plan.ts';
 import { refuseEntries } from './policy.ts';
+import { hasCheckStat } from './prune.ts';
 import { QuotaTransfer } from './quotas.ts';
 import { findZnode, type ReadOptions, readSubtree, withAcls } from './read.ts';
 import type { WriteReport } from './report.ts';
@@ -54,12 +56,14 @@ export async function moveSubtree(
   const copying = { ...options, ephemerals: 'skip', command: 'mv' } as const;
   const unchecked = await planCopy({ ...read, znodes }, to, copying);
   const creations = new Map<string, number>();
-  const writer = (await mayMergeWrites(from)) ? { commit: mergedCommit(from.tree) } : from.tree;
+  const merged = (await mayMergeWrites(from)) ? { commit: mergedCommit(from.tree) } : null;
+  const isComparable = from.tree === to.tree && unchecked.hasExactWrites;
   const source = {
     tree: from.tree,
     reads: mergedReads(from.tree, !read.hidesKinds),
     copies: mergedReads(to.tree, unchecked.announcement !== null),
-    markers: new MoveMarkers(writer, creations),
+    markers: new MoveMarkers(merged ?? from.tree, creations),
+    direct: isComparable && (await hasCheckStat(from.tree)) ? merged : null,
     doomed,
     hidesKinds: read.hidesKinds === true,
     copyOf: (path: string): string => rebase(path, from.path, to.path),
@@ -96,7 +100,7 @@ export async function moveSubtree(
   const split = multi === null || isAtomic ? plan : await checkPlan(unchecked, quiet, later);
   const report = isAtomic ? plan.report : await applyPlan(split, copying);
   await quotas.copy();
-  const outcome = isAtomic ? whole : await deleteUnchanged(source, options);
+  const outcome = isAtomic ? whole : await deleteUnchanged(source, plan, options);
   await quotas.removeUnused(options);
   return { ...report, ...outcome };
 }
@@ -135,6 +139,8 @@ interface Source {
   /** Reads the destination. */
   readonly copies: MergedReads;
   readonly markers: MoveMarkers;
+  /** Null unless one transaction can compare a znode and its copy, and so spare the marker. */
+  readonly direct: Pick<TreeClient, 'commit'> | null;
   readonly doomed: readonly LiveZnode[];
   readonly hidesKinds: boolean;
   copyOf(path: string): string;
@@ -222,17 +228,42 @@ async function moveAtomically(
   }
 }
 
+/**
+ * Deletes a znode whose children are gone, if it is otherwise as it was read. Its new copy must
+ * have the same children, which shows that no move in the other direction has marked or deleted it.
+ */
+function checkedDeletion({ path, stat }: LiveZnode, copy: string): PlannedChange[] | null {
+  const { czxid, mzxid, aversion, cversion, numChildren } = stat;
+  if (aversion === ANY_VERSION) return null;
+  return [
+    { kind: 'check', path: copy, stat: { cversion, numChildren } },
+    {
+      kind: 'check',
+      path,
+      stat: { czxid, mzxid, aversion, cversion: (cversion + numChildren) | 0 },
+    },
+    { kind: 'delete', path },
+  ];
+}
+
 async function deleteUnchanged(
   source: Source,
+  { current }: CopyPlan,
   options: StepOptions,
 ): Promise<Pick<MoveReport, 'deleted' | 'kept' | 'revived'>> {
-  const { tree, reads, copies, markers, doomed, copyOf } = source;
+  const { tree, reads, copies, markers, direct, doomed, copyOf } = source;
   const kept: string[] = [];
   const revived: string[] = [];
   /** The parents from which this move has taken a child. */
   const drained = new Set<string>();
   const staying = new Set<string>();
   let deleted = 0;
+  const isDeleted = async (path: string, deletion: Promise<unknown>): Promise<boolean> => {
+    if ((await deletion) === null) return false;
+    deleted++;
+    drained.add(parentPath(path));
+    return true;
+  };
   const remove = async (znode: LiveZnode, onUnmarked: () => void): Promise<void> => {
     const { path } = znode;
     const state = await markers.check(znode, reads);
@@ -244,11 +275,7 @@ async function deleteUnchanged(
     if (state === 'unmarked') return onUnmarked();
     if (state === 'same' && (await isStaying(copies, copyOf(path), znode.stat.numChildren))) {
       const deletion = markers.commit(markers.deletions(znode), [znode]);
-      if ((await unless(deletion, 'badVersion', 'notEmpty', 'noNode')) !== null) {
-        deleted++;
-        drained.add(parentPath(path));
-        return;
-      }
+      if (await isDeleted(path, unless(deletion, 'badVersion', 'notEmpty', 'noNode'))) return;
       if ((await findZnode(tree, path, false)) === null) return void revived.push(copyOf(path));
     }
     kept.push(path);
@@ -260,7 +287,11 @@ async function deleteUnchanged(
   for (const level of await deepestFirst(doomed)) {
     const denied: LiveZnode[] = [];
     await runner.each(level, async (znode) => {
-      if (!staying.has(znode.path)) await attempt(znode, () => denied.push(znode));
+      if (staying.has(znode.path)) return;
+      const copy = copyOf(znode.path);
+      const changes = direct && !current.has(copy) && checkedDeletion(znode, copy);
+      if (changes && (await isDeleted(znode.path, unlessRefused(direct.commit(changes))))) return;
+      await attempt(znode, () => denied.push(znode));
     });
     // A quota may have room for only one marker at a time.
     for (const znode of denied) {

@@ -1,4 +1,4 @@
-import type { Reader } from '../base/reader.ts';
+import { Reader } from '../base/reader.ts';
 import { ANY_VERSION } from '../base/znode-version.ts';
 import { CreateMode, Err, Op } from '../protocol/constants.ts';
 import { EXACT_PATH, GuardAction, NO_VERSION, NOW } from '../protocol/exact.ts';
@@ -8,6 +8,7 @@ import type { RecordOf, Stat } from '../protocol/records.ts';
 import type { AclList } from './acl.ts';
 import { requestError, SubtreeError, unless } from './errors.ts';
 import { aclOfRecords, exactZnode, LISTING_FLAGS, ListingCollector } from './listing.ts';
+import { readStat, STAT_BYTES } from './packed-znode.ts';
 import { absolutePath } from './paths.ts';
 import {
   type ExactFields,
@@ -193,8 +194,10 @@ function aclRecords(acl: AclList): RecordOf<'ACL'>[] {
 /** To require version -1, one operation writes the znode, and the next requires version 0. */
 function multiOps(change: PlannedChange, path: string): MultiOp[] {
   if (isRecreation(change)) return [multiOp({ kind: 'delete', path }, path), multiOp(change, path)];
-  if (change.kind === 'prune')
-    return [checkZxidsOp(change, path), multiOp({ kind: 'delete', path }, path)];
+  if (change.kind === 'prune') {
+    const { czxid, mzxid, pzxid } = change;
+    return [checkStatOp({ czxid, mzxid, pzxid }, path), multiOp({ kind: 'delete', path }, path)];
+  }
   if (!expectsMinusOne(change)) return [multiOp(change, path)];
   const written = { path, version: 0 };
   if (change.kind !== 'set') {
@@ -219,6 +222,8 @@ function multiOp(change: PlannedChange, path: string): MultiOp {
       return createOp(change, path);
     case 'delete':
       return { type: Op.delete, request: { path, version: change.version ?? ANY_VERSION } };
+    case 'check':
+      return checkStatOp(change.stat, path);
     case 'raise':
       return setExactOp({ path, data: null, version: ANY_VERSION, hasData: false }, change.exact);
     case 'set': {
@@ -232,23 +237,10 @@ function multiOp(change: PlannedChange, path: string): MultiOp {
 }
 
 /** The server does not compare a field that is -1. */
-function checkZxidsOp(
-  { czxid, mzxid, pzxid }: Extract<PlannedChange, { kind: 'prune' }>,
-  path: string,
-): MultiOp {
-  const stat = {
-    czxid,
-    mzxid,
-    ctime: -1,
-    mtime: -1,
-    version: -1,
-    cversion: -1,
-    aversion: -1,
-    ephemeralOwner: -1n,
-    dataLength: -1,
-    numChildren: -1,
-    pzxid,
-  };
+const ANY_STAT = readStat(new Reader(new Uint8Array(STAT_BYTES).fill(0xff)));
+
+function checkStatOp(fields: Partial<Stat>, path: string): MultiOp {
+  const stat = { ...ANY_STAT, ...fields };
   return { type: Op.checkStat, request: { path, version: ANY_VERSION, stat } };
 }
 

@@ -41,7 +41,7 @@ export async function planPrune(
   return { leaves, hasCheckStat: await hasCheckStat(tree) };
 }
 
-async function hasCheckStat(tree: TreeClient): Promise<boolean> {
+export async function hasCheckStat(tree: TreeClient): Promise<boolean> {
   const reply = await unless(tree.unrooted().getData(KeeperPath.featureFlags), 'noNode', 'noAuth');
   // A real znode at that path has a zxid.
   if (reply === null || reply.stat.czxid !== 0 || reply.data === null) return false;

@@ -40,6 +40,9 @@ export interface ListOptions extends StepOptions {
   readonly heapBytesMax?: number | undefined;
 }
 
+/** Spares the read of a single znode that the caller knows. Null if it must be read. */
+export type Recall = (path: string) => Promise<LiveZnode | null>;
+
 export interface ReadOptions extends ListOptions {
   /** Fails with `tooLarge` beyond this much data. */
   readonly bytesMax?: number | undefined;
@@ -53,6 +56,7 @@ export interface ReadOptions extends ListOptions {
   readonly ignoresGuards?: boolean | undefined;
   /** Gets the znodes whose data or password hashes are hidden, which are then left out. */
   readonly unreadable?: Set<string> | undefined;
+  readonly recall?: Recall | undefined;
 }
 
 export interface Listed {
@@ -122,8 +126,8 @@ async function readSingly(
   const hidesKeeper = isFromKeeper && root === '/' && tree.chroot === '';
   const leavesOut = (path: string): boolean =>
     isLeftOut(tree, root, path) || (hidesKeeper && isWithin(path, KEEPER_ROOT));
-  const visit = (path: string): Promise<LiveZnode> =>
-    readZnode(tree, path, options.acl ?? true, isExact);
+  const visit = async (path: string): Promise<LiveZnode> =>
+    (await options.recall?.(path)) ?? readZnode(tree, path, options.acl ?? true, isExact);
   const zxid = tree.lastZxid();
   const read = await walk(tree, budget, visit, leavesOut, isExact);
   const mayBeTorn = options.rechecks && (zxid === null || zxid !== tree.lastZxid());

@@ -1,4 +1,4 @@
-// How many requests a recursive delete and a move send, and what they do if a batch fails.
+// How many requests a delete, a move and a mirror send, and what they do if a batch fails.
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { contents, intercepted, plain, treeOf } from '../../../test/kit/subtree.test-helper.ts';
 import type { Client } from '../../client/client.ts';
@@ -8,9 +8,14 @@ import { connect } from '../../entry/client.ts';
 import { startServer } from '../../entry/testing.ts';
 import { LargeMessageMonitor } from '../../server/port/monitoring/large-messages.ts';
 import { Op } from '../protocol/constants.ts';
+import { checkPlan } from './check.ts';
 import { deleteSubtree } from './delete.ts';
+import { FOLLOWING, SubtreeMirror } from './mirror.ts';
 import { moveSubtree } from './move.ts';
+import { planCopy } from './plan.ts';
+import { readSubtree } from './read.ts';
 import { requestBytes } from './tree.ts';
+import { applyPlan } from './write.ts';
 
 vi.mock('../base/limits.ts', async (original) => ({
   ...(await original()),
@@ -142,11 +147,70 @@ describe('deleteSubtree', () => {
   });
 });
 
-describe('moveSubtree', () => {
+describe('moveSubtree in one session', () => {
+  const move = (tree: ReturnType<typeof treeOf>) =>
+    moveSubtree({ tree, path: '/p' }, { tree, path: '/q' });
+
+  it('compares and deletes each window in one multi', async () => {
+    const { zk, other } = await started();
+    await other.create('/p/7/gone');
+    await other.delete('/p/7/gone');
+    const before = await contents(zk, '/p');
+    const sent = recordRequests();
+    expect(await move(treeOf(zk))).toMatchObject({ deleted: LEAVES + 1, kept: [], revived: [] });
+    expect([sent(Op.multiRead), sent(Op.multi)]).toEqual([0, 8 + 1 + 2]);
+    expect([await contents(zk, '/p'), await contents(zk, '/q')]).toEqual([{}, before]);
+  });
+
+  it('keeps each znode that changes, or whose copy goes, just before its deletion', async () => {
+    const { zk, other } = await started();
+    const races = {
+      '/p/1': () => other.setData('/p/1', 'new'),
+      '/p/2': () => other.multi().delete('/p/2').create('/p/2', 'new').commit(),
+      '/p/3': () => other.create('/p/3/child'),
+      '/p/4': () => other.multi().create('/p/4/child').delete('/p/4/child').commit(),
+      '/p/5': () => other.setACL('/p/5', [{ scheme: 'world', id: 'anyone', perms: 15 }]),
+      '/p/6': () => other.delete('/q/6'),
+      '/p/7': () => other.create('/q/7/.quoll-move-opposite', '', { ephemeral: true }),
+    };
+    let raced: Promise<unknown> | undefined;
+    const tree = intercepted(treeOf(zk), (changes) => {
+      if (changes.some(({ path }) => path in races))
+        raced ??= Promise.all(Object.values(races).map((race) => race()));
+      return raced;
+    });
+    const { kept, deleted } = await move(tree);
+    expect([kept.toSorted(), deleted]).toEqual([Object.keys(races), LEAVES - 7]);
+    expect(await zk.getChildren('/p')).toHaveLength(7);
+  });
+});
+
+it('a mirror compares ZooKeeper by its stats, and reads only what has changed', async () => {
+  const { zk, other } = await started();
+  const from = { tree: plain(treeOf(zk)), path: '/p' };
+  const to = { tree: treeOf(zk), path: '/q' };
+  const source = await readSubtree(from.tree, from.path);
+  const plan = await checkPlan(await planCopy(source, to, FOLLOWING), FOLLOWING);
+  await applyPlan(plan, FOLLOWING);
+  const facts = { isSourceExact: false, isFromKeeper: false, acceptsTtls: true, hasQuota: false };
+  const mirror = new SubtreeMirror(from, to, facts);
+  await mirror.start(plan);
+  await other.setACL('/p/1', READ_ONLY);
+  await other.multi().setData('/p/2', 'new').create('/p/new').commit();
+  const sent = recordRequests();
+  const znodes = await mirror.readSource(true);
+  expect(sent(Op.getACL)).toBe(3);
+  expect(sent()).toBeLessThan(LEAVES + 20);
+  await mirror.updateAll(znodes);
+  expect(await contents(zk, '/q')).toEqual(await contents(zk, '/p'));
+  expect((await to.tree.getAcl('/q/1')).acl).toEqual(READ_ONLY);
+});
+
+describe('moveSubtree between sessions', () => {
   /** Two for each window and for the root, a check of permissions, and the copy. */
   const MOVE_MULTIS = 2 * (8 + 1) + 2;
   const move = (tree: ReturnType<typeof treeOf>) =>
-    moveSubtree({ tree, path: '/p' }, { tree, path: '/q' });
+    moveSubtree({ tree, path: '/p' }, { tree: { ...tree }, path: '/q' });
 
   it('marks, compares and deletes in batches', async () => {
     const { zk } = await started();

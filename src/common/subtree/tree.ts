@@ -65,6 +65,8 @@ export type PlannedChange =
    * A version would also match a new znode at the same path.
    */
   | ({ readonly kind: 'prune'; readonly path: string } & Pick<Stat, 'czxid' | 'mzxid' | 'pzxid'>)
+  /** Needs `checkStat` too, and fails with `badVersion` unless the stat has these fields. */
+  | { readonly kind: 'check'; readonly path: string; readonly stat: Partial<Stat> }
   /** Fails unless this session holds the guard of the path. */
   | { readonly kind: 'check the guard of'; readonly path: string };
 
@@ -155,9 +157,9 @@ export function isRecreation(change: PlannedChange): boolean {
 export function requestBytes({ chroot }: TreeClient, changes: readonly PlannedChange[]): number {
   let bytes = 0;
   for (const change of changes) {
-    const operations =
-      expectsMinusOne(change) || isRecreation(change) || change.kind === 'prune' ? 2 : 1;
-    bytes += operations * (OVERHEAD_BYTES + Buffer.byteLength(chroot + change.path));
+    const hasStat = change.kind === 'prune' || change.kind === 'check';
+    const weight = hasStat || expectsMinusOne(change) || isRecreation(change) ? 2 : 1;
+    bytes += weight * (OVERHEAD_BYTES + Buffer.byteLength(chroot + change.path));
     if (change.kind === 'set' || change.kind === 'create') bytes += change.data?.length ?? 0;
     if (change.kind !== 'create') continue;
     if (change.exact !== undefined) bytes += EXACT_BYTES;

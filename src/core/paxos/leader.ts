@@ -384,20 +384,25 @@ export class Leader {
   }
 
   private sendHeartbeats(): void {
-    const { core } = this;
     this.probe++;
-    // Followers must not wait for an overdue leader, which may be cut off from the majority.
-    const probe = this.isOverdue ? NO_PROBE : this.probe;
     for (const progress of this.progress.values()) {
       if (progress.sentAtCheck === 0) {
         progress.sentAtCheck = progress.next;
         progress.checkedProbe = this.probe;
       }
-      const { ballot, configurationId } = this;
-      const { decided } = core;
-      core.send(progress.id, { type: 'heartbeat', ballot, configurationId, probe, decided });
     }
+    this.repeatHeartbeat();
     this.countProbes();
+  }
+
+  /** Sends the current probe. A later answer to it proves no less than an earlier one. */
+  repeatHeartbeat(): void {
+    const { core, ballot, configurationId } = this;
+    const { decided } = core;
+    // Followers must not wait for an overdue leader, which may be cut off from the majority.
+    const probe = this.isOverdue ? NO_PROBE : this.probe;
+    for (const id of this.progress.keys())
+      core.send(id, { type: 'heartbeat', ballot, configurationId, probe, decided });
   }
 
   /** A peer that answers a probe has promised no higher ballot, so a write quorum confirms it. */

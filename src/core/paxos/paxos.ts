@@ -218,6 +218,20 @@ export class Paxos {
     return true;
   }
 
+  /**
+   * For a caller that is too busy to tick or receive: a leader repeats its last heartbeat, and a
+   * follower answers its leader without confirming anything. Takes the messages to send out of the
+   * output, and leaves everything else to `drain`.
+   */
+  showAlive(): Envelope[] {
+    const { core, acceptor, shared } = this;
+    const isFollowing = acceptor.hasLeader && acceptor.leader !== core.id;
+    if (shared.leading !== null) shared.leading.repeatHeartbeat();
+    else if (isFollowing && !shared.ignoresLeaders && core.options.isOutside !== true)
+      acceptor.showAlive(acceptor.leaderBallot);
+    return core.output.sends.splice(0);
+  }
+
   /** A leader sends its next heartbeat at the next tick. */
   hastenHeartbeat(): void {
     this.shared.leading?.hastenHeartbeat();

@@ -47,6 +47,8 @@ export class ApplyContext {
   /** Scratch space for paths that are not literally in the command, such as sequential ones. */
   readonly path: Writer = new Writer(256);
   effects: Effects | null = null;
+  /** See `State.observeLongWork`. */
+  onLongWork: (() => void) | null = null;
   /** The snapshot in progress. */
   snapshot: { readonly treeBytesAtStart: number; limitMemory(): void; abandon(): void } | null =
     null;

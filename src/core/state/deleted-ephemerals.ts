@@ -4,6 +4,8 @@ import type { Row } from './tree/layout.ts';
 import type { Tree } from './tree/tree.ts';
 
 const SLASH = 0x2f;
+/** Even with paths of 1 MiB, so many steps take much less than an election timeout. */
+const STEPS_PER_REPORT = 64;
 
 /**
  * The ephemerals that the end of a session deletes, read from their removed rows. One session may
@@ -17,6 +19,8 @@ export class DeletedEphemerals {
   /** By id. The table forgets an ACL with its last znode. */
   private readonly acls = new Map<number, Acl>();
   private readonly scratch: Writer;
+  private readonly onLongWork: (() => void) | null;
+  private stepsToReport = STEPS_PER_REPORT;
   /** The current ephemeral. */
   private index = Number.POSITIVE_INFINITY;
   private row: Row = 0;
@@ -27,10 +31,11 @@ export class DeletedEphemerals {
   private hasParentPath = false;
 
   /** Nothing else may write to `scratch` until `release`. */
-  constructor(tree: Tree, acls: AclTable, scratch: Writer) {
+  constructor(tree: Tree, acls: AclTable, scratch: Writer, onLongWork: (() => void) | null) {
     this.tree = tree;
     this.aclTable = acls;
     this.scratch = scratch;
+    this.onLongWork = onLongWork;
   }
 
   /** Makes a znode the current one. The caller then removes it, and has the tree keep its row. */
@@ -82,10 +87,18 @@ export class DeletedEphemerals {
   }
 
   release(): void {
-    this.tree.freeRemoved();
+    while (this.tree.freeOneRemoved()) this.countStep();
+  }
+
+  /** Every loop over the ephemerals passes here: their deletion, each reader, and the release. */
+  private countStep(): void {
+    if (--this.stepsToReport > 0) return;
+    this.stepsToReport = STEPS_PER_REPORT;
+    this.onLongWork?.();
   }
 
   private select(row: Row, parent: Row): void {
+    this.countStep();
     this.row = row;
     if (parent === this.parent) return;
     this.parent = parent;

@@ -107,7 +107,7 @@ export function closeSession(c: ApplyContext, session: Session): void {
 
 function deleteEphemerals(c: ApplyContext, list: number): void {
   const { tree } = c;
-  const deleted = new DeletedEphemerals(tree, c.acls, c.path);
+  const deleted = new DeletedEphemerals(tree, c.acls, c.path, c.onLongWork);
   for (let row: Row = tree.listFirst(list); row !== 0; ) {
     const next = tree.listNext(row);
     deleted.add(row);

@@ -156,6 +156,14 @@ export class State {
     this.context.effects = effects;
   }
 
+  /**
+   * Calls `onLongWork` at short intervals while the end of a large session is applied, read or
+   * released. The command may be half done then, so the callback must not use the tree.
+   */
+  observeLongWork(onLongWork: () => void): void {
+    this.context.onLongWork = onLongWork;
+  }
+
   /** Call before the first command of a log entry. */
   beginEntry(hash: Uint8Array): void {
     this.context.effects?.beginEntry(hash);

@@ -33,8 +33,8 @@ export class DiskUsage {
 
   constructor({ dataDir, dataLogDir }: ServerConfig, measure: (path: string) => MeasuredDirectory) {
     this.dataDir = measure(pathsOf(dataDir).own);
-    this.logDir = measure(pathsOf(dataLogDir).own);
     this.isShared = dataLogDir === dataDir;
+    this.logDir = this.isShared ? this.dataDir : measure(pathsOf(dataLogDir).own);
   }
 
   /** The size of the files in both directories. */
@@ -75,7 +75,7 @@ export class DiskUsage {
     this.idleSamples = isSame ? this.idleSamples + 1 : 0;
     // Files are still created and deleted for a moment after a write or a snapshot.
     const listsFiles = this.idleSamples < 2 || this.idleSamples % IDLE_SAMPLES_PER_LISTING === 0;
-    const samples = [this.dataDir.sample(listsFiles), this.logDir.sample(listsFiles)];
+    const samples = [...new Set([this.dataDir, this.logDir])].map((one) => one.sample(listsFiles));
     const undo = storage && { ...storage.reclaimableBytes, total: storage.undoBytes };
     void Promise.all(samples).then(() => {
       this.undoBytes = undo ?? this.undoBytes;

@@ -26,7 +26,7 @@ function row(serverId: number, some: Partial<Meta>, status: MemberRow['status'] 
 }
 
 function factsOf(rows: MemberRow[], currentMeta = rows[0]?.meta) {
-  const agent = { driver: { members: () => rows }, currentMeta };
+  const agent = { driver: { gossip: { rows } }, currentMeta };
   return gossipMembers(agent as unknown as GossipAgent);
 }
 

@@ -14,7 +14,7 @@ export interface GossipMemberStatus extends MemberRow {
  */
 export function gossipMembers(agent: GossipAgent | null): GossipMemberStatus[] {
   if (agent === null) return [];
-  const [own, ...others] = agent.driver?.members() ?? [];
+  const [own, ...others] = agent.driver?.gossip.rows ?? [];
   if (own === undefined) return [];
   const self = { ...own, meta: agent.currentMeta };
   const rows = [self, ...others];

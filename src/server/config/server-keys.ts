@@ -317,8 +317,9 @@ export interface ServerKeys {
   readonly 'quoll.historyBytes'?: number | string;
   /**
    * `true` takes over the data and sessions of a stopped ZooKeeper in the same directories.
-   * `preload` follows a running one until `quoll cutover`. No effect once the take-over is
-   * complete. Default: false.
+   * `preload` follows a running one until `quoll cutover`. After the take-over, both keep a server
+   * without data from starting an empty tree, and make it fence ZooKeeper again after a replaced
+   * disk or a restore. Default: false.
    */
   readonly 'quoll.takeOver'?: 'false' | 'true' | 'preload';
   /**

@@ -427,8 +427,7 @@ export class Connection implements StreamHandler, Caller, ReplyOwner, ReplyHolde
   }
 
   waitsForEvents(): boolean {
-    // A handshake shows no change, and nothing would resume a stream that was paused before it.
-    if (this.phase === 'greeting' || this.eventWaitEnd === 'timedOut') return false;
+    if (this.eventWaitEnd === 'timedOut') return false;
     const isBehind = this.watched.isBehind && this.eventWaitEnd === null;
     if (!this.context.replica.watches.holds(this) && !isBehind) return false;
     this.context.replica.watches.prioritize(this);

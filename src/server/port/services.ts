@@ -92,6 +92,8 @@ export interface Services {
   readonly largeReads: LargeReadScheduler;
   /** The large setWatches requests that wait for a slice. */
   readonly restores: SlicedWorkQueue;
+  /** The ConnectRequests that wait for a slice. */
+  readonly handshakes: SlicedWorkQueue;
   readonly traffic: TrafficStats;
   readonly counters: ServerCounters;
   readonly inFlight: InFlightRequests;

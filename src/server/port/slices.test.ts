@@ -287,12 +287,12 @@ describe('a command that fires many one-shot watches', () => {
     expect(watches.count).toBe(PATHS.length);
   });
 
-  it('holds a request of a client without watches, but not its change streams', () => {
+  it('holds a write of a client without watches, but not its change streams', () => {
     const { server, idle, idleConnection } = paused();
-    idle.send(READ);
+    idle.send(set('/n'));
     expect([idle.paused, idleConnection.replies.askForRoom() > 0]).toEqual([true, true]);
     server.clock.settle();
-    expect(replies(idle)).toMatchObject([{ xid: 1, err: Err.ok }]);
+    expect(replies(idle)).toMatchObject([{ xid: 2, err: Err.ok }]);
   });
 
   it('does not stop a client that connects meanwhile', () => {

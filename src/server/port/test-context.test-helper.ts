@@ -93,6 +93,7 @@ export function createServerContext(
     sendQueue: new SendQueue(replica.turn),
     childLists: new ChildListCache(replica.state),
     restores: new SlicedWorkQueue(replica.slices),
+    handshakes: new SlicedWorkQueue(replica.slices),
     largeReads: new LargeReadScheduler(replica, limits.memory ?? memoryBudget()),
     pool: new OutputPool(),
     replyMemory: new ReplyMemory(replica, 256 * 2 ** 20),

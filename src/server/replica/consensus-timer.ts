@@ -24,6 +24,8 @@ export class ConsensusTimer {
   /** Null on a standalone server, which needs no ticks. */
   private task: PeriodicTask | null = null;
   private skippedTicks = 0;
+  /** The ticks in a row that have found an election, a write or a silent peer to wait for. */
+  private busyTicks = 0;
   /** The time that the ticks of a follower with frequent stalls have used up. */
   private countedUntilMs = 0;
 
@@ -50,7 +52,11 @@ export class ConsensusTimer {
       }
       // A server that is short of CPU time must count only the ticks for which it has run.
       const isDelayed = scheduler.nowMs - scheduler.delayedMs < 2 * GRID_MS;
-      task.sleep(isDelayed || this.hasWork() ? 0 : paxos.status.idleTicks * TICK_MS);
+      const idleTicks = this.hasWork() ? 0 : paxos.status.idleTicks;
+      task.sleep(isDelayed ? 0 : idleTicks * TICK_MS);
+      // A write that completes promptly is no reason to look for faults.
+      this.busyTicks = idleTicks > 0 ? 0 : this.busyTicks + 1;
+      if (this.busyTicks * TICK_MS >= GRID_MS) scheduler.noteChange();
     });
     this.task = task;
     return task.stop;

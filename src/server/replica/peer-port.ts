@@ -28,6 +28,8 @@ export interface PeerPort {
   sendDigestMismatch(to: number, ballot: Ballot, digest: StateDigest): void;
   /** This replica lacks decided entries that `from`, and perhaps others, have. */
   fetch(from: number): void;
+  /** Keeps the connections open while the event loop is held. Call `flush` afterwards. */
+  sendKeepalives?(): void;
   /** Sends buffered messages now instead of at the end of the turn. */
   flush(): void;
 }

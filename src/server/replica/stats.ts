@@ -46,7 +46,7 @@ export class ReplicaStats {
   readonly appendMs: Histogram = new Histogram(LATENCY_RESOLUTION_MS);
   readonly batchBytes: Summary = new Summary();
 
-  private lookingSinceMs: number | null = null;
+  lookingSinceMs: number | null = null;
   /** Null on a standalone server, whose only leader is not worth reporting. */
   private onLeader: ((leaderId: number | null) => void) | null = null;
 

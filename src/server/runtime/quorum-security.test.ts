@@ -274,6 +274,20 @@ it('installs a snapshot over TLS', async () => {
   await until(async () => (await (await observer.client()).create('/c/n', '', 2)) === 0);
 });
 
+it('keeps its gossip keys while it installs a snapshot', async () => {
+  const ensemble = await ensembleOf([...(await credentials()).lines, ...SASL], { size: 2 });
+  const run = ensemble.run(1);
+  await until(async () => (await alive(run)) === 2);
+  const keys = () => run.server.current?.life.io.peerSecurity.keys;
+  await until(() => keys().length === 2);
+  const before = keys();
+  // No peer could send them again.
+  await ensemble.stopServer(2);
+  await run.server.startOver({ install: async () => {} });
+  await until(() => run.server.status.phase === 'running');
+  expect(keys()).toEqual(before);
+});
+
 it('admits only trusted server certificates, and a member only with its own', async () => {
   const { ca, own, lines } = await credentials();
   const absent = `server.7=127.0.0.7:${(await freePorts(2)).join(':')}:observer`;

@@ -173,8 +173,9 @@ export class LineageServer {
     const readLog = async (slot: number): Promise<Entry[]> => log.slice(slot - 1);
     const admissionStatus = { conflicts: [], trustsLog: false };
     const peering = { admissionStatus, configuredOthers: () => [], isMember: () => false };
+    const replica = { paxos: { status }, state, stats: { lookingSinceMs: null } };
     return {
-      replica: withGetters({ paxos: { status }, state }, { hasLeader: () => ensemble.hasLeader }),
+      replica: withGetters(replica, { hasLeader: () => ensemble.hasLeader }),
       storage: { log: withGetters({}, { tail: () => log.at(-1) }), readLog },
       peering: withGetters(peering, { hasQuorum: () => ensemble.hasQuorum() }),
       startOver: async (request: StartOverRequest): Promise<void> => {

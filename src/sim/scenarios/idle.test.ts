@@ -1,4 +1,8 @@
-import { describe, expect, it } from 'vitest';
+import { afterEach, describe, expect, it, vi } from 'vitest';
+import { SimDisk } from '../../common/io/memory/disk.ts';
+import { ProcessClock } from '../../common/io/memory/process-clock.ts';
+import { SCHEDULE } from '../../common/io/schedule.ts';
+import { PeriodicTask } from '../../common/io/scheduler.ts';
 import { SimulatedEnsemble } from '../real-clients.test-helper.ts';
 
 async function start(seed: number, said = {}) {
@@ -39,6 +43,33 @@ describe('the wake-ups of idle servers', () => {
     await site.pass(30_000);
     expect(first).toBeLessThan(limit);
     expect(await wakeUps(site)).toBeLessThan(1.1 * first + 2);
+  });
+});
+
+describe('three idle servers', () => {
+  afterEach(() => vi.restoreAllMocks());
+
+  it('set timers only for the heartbeat, and leave their other work undone', async () => {
+    const site = await start(1);
+    await site.pass(15_000);
+    const instants = new Set();
+    const { after } = ProcessClock.prototype;
+    vi.spyOn(ProcessClock.prototype, 'after').mockImplementation(function (delayMs, task) {
+      return after.call(this, delayMs, () => {
+        instants.add(`${this.process.name} ${site.world.nowUs}`);
+        task();
+      });
+    });
+    const runs = vi.spyOn(PeriodicTask.prototype, 'run');
+    const listings = vi.spyOn(SimDisk.prototype, 'list');
+    await site.pass(60_000);
+    const runsOf = (name) => runs.mock.contexts.filter(({ entry }) => entry === SCHEDULE[name]);
+    // The leader's 600 heartbeats, and gossip's exchanges of state.
+    expect.soft(instants.size).toBeLessThan(630);
+    expect.soft(runsOf('availability').length).toBeLessThanOrEqual(3 * 120);
+    expect.soft(runsOf('lineage').length).toBeLessThanOrEqual(3 * 12);
+    // One inspection of the data files lists two directories.
+    expect.soft(listings.mock.calls.length).toBeLessThanOrEqual(3 * 2);
   });
 });
 

@@ -121,28 +121,32 @@ describe('an update', () => {
   });
 
   it.each([
-    [{}, 2_048],
-    [{ timeoutMs: 100 }, 25],
-  ])('with the limits %j pauses for at most %d ms in a slow crowd', async (limits, mostMs) => {
+    ['a crowd', 100, [1], {}, [1, 8, 96, 256, 128, 64, 32, 16, 8, 4, 4]],
+    ['one rival', 2, [1], {}, [1, 1, 1, 1]],
+    ['an outage in the first attempt', 100, [60_000, 1], {}, [8, 8, 96]],
+    ['an outage in a later attempt', 100, [1, 60_000, 1], {}, [1, 8, 96]],
+    ['a busy machine', 100, [50], {}, [8, 400, 2_000, 2_000, 2_000, 2_000, 1_600, 800]],
+    ['a deadline', 100, [50], { timeoutMs: 100 }, [8, 25, 25]],
+  ])('bounds its pauses with %s', async (_, zxidsEach, attemptsMs, limits, mostMs) => {
     let nowMs = 0;
     const pauses: number[] = [];
     const after = (delayMs: number, task: () => void): (() => void) => {
-      pauses.push(delayMs);
+      pauses.push(Math.round(delayMs));
       return zk.clock.after(0, task);
     };
-    const slow = {
-      clock: { monotonicMs: () => (nowMs += 60_000), after },
+    const client = {
+      clock: { monotonicMs: () => nowMs, after },
       get lastZxid() {
-        return pauses.length * 100;
+        return pauses.length * zxidsEach;
       },
       newId: () => 'ffffffff',
       onState: () => () => {},
     } as unknown as Client;
-    await retryOnConflict(slow, limits, async (onRead) => {
+    await retryOnConflict(client, limits, async (onRead) => {
       onRead(pauses.length);
-      return pauses.length < 20 ? null : true;
+      nowMs += attemptsMs[pauses.length] ?? (attemptsMs.at(-1) as number);
+      return pauses.length < mostMs.length ? null : true;
     });
-    expect(Math.max(...pauses)).toBeCloseTo(mostMs);
-    expect(pauses.at(-1)).toBeLessThanOrEqual(pauses[1] as number);
+    expect(pauses).toEqual(mostMs);
   });
 });

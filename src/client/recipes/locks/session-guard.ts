@@ -1,10 +1,5 @@
 import type { Client } from '../../client.ts';
-
-/** The fraction of the session timeout that is left for the holder to stop. */
-const MARGIN = 0.1;
-/** Timers stop while the machine sleeps, so one long timer would fire long after it resumes. */
-const CHECK_INTERVAL_MS = 1_000;
-const CLOSING = 'the client is closing';
+import { CLOSING, dangerOf, onDanger } from './session-monitor.ts';
 
 /** The reason of a holder's signal: another client may now hold the lock. */
 export class LockLostError extends Error {
@@ -34,11 +29,11 @@ export class SessionGuard {
   private readonly path: string;
   private readonly sessionId: bigint;
   private readonly controller = new AbortController();
-  private readonly endings: (() => void)[];
   private lostBy: string | null = null;
   /** Set by a loss or by `stop`. After the signal of a closing client, a loss can still follow. */
   private isOver = false;
-  private stopTimer: () => void = () => {};
+  private hasEnded = false;
+  private unsubscribe: () => void = () => {};
   private resolveEnded: () => void = () => {};
 
   constructor(zk: Client, path: string, sessionId: bigint) {
@@ -48,8 +43,7 @@ export class SessionGuard {
     this.ended = new Promise((resolve) => {
       this.resolveEnded = resolve;
     });
-    this.endings = [zk.onState(() => this.watch()), zk.onClosing(() => this.watch())];
-    this.watch();
+    if (this.isSafe) this.unsubscribe = onDanger(zk, () => this.check());
   }
 
   get signal(): AbortSignal {
@@ -62,7 +56,7 @@ export class SessionGuard {
    */
   get isSafe(): boolean {
     this.check();
-    return this.endings.length > 0;
+    return !this.hasEnded;
   }
 
   /**
@@ -95,32 +89,13 @@ export class SessionGuard {
 
   private check(): void {
     if (this.isOver) return;
-    const danger = this.danger();
+    const danger = dangerOf(this.zk, this.sessionId);
     if (danger !== null) this.fire(danger);
   }
 
   private end(): void {
-    this.stopTimer();
-    for (const end of this.endings.splice(0)) end();
+    this.hasEnded = true;
+    this.unsubscribe();
     this.resolveEnded();
-  }
-
-  private watch(): void {
-    this.stopTimer();
-    if (this.isSafe) {
-      const delayMs = Math.min(Math.ceil(this.leftMs), CHECK_INTERVAL_MS);
-      this.stopTimer = this.zk.clock.after(delayMs, () => this.watch());
-    }
-  }
-
-  private get leftMs(): number {
-    return this.zk.sessionSafeMs - this.zk.sessionTimeoutMs * MARGIN;
-  }
-
-  private danger(): string | null {
-    if (this.zk.sessionId !== this.sessionId) return 'its session has ended';
-    if (this.zk.hasEndedSession) return 'the client has closed';
-    if (this.leftMs > 0) return this.zk.isClosing ? CLOSING : null;
-    return 'no server has confirmed the session for 90% of the session timeout';
   }
 }

@@ -279,10 +279,21 @@ export class SimDisk implements Disk {
   }
 
   idOf(path: string): Promise<string | null> {
+    return Promise.resolve(this.idNow(path));
+  }
+
+  async versionOf(directory: string): Promise<string | null> {
+    if (!this.directories.has(directory)) return null;
+    const paths = [...this.directories, ...this.entries.keys()];
+    const inside = paths.filter((path) => parentOf(path) === directory);
+    return [directory, ...inside].map((path) => `${path} ${this.idNow(path)}`).join();
+  }
+
+  private idNow(path: string): string | null {
     const key = this.directories.has(path) ? path : this.entries.get(path);
-    if (key === undefined) return Promise.resolve(null);
+    if (key === undefined) return null;
     if (!this.ids.has(key)) this.ids.set(key, ++this.lastId);
-    return Promise.resolve(`${this.ids.get(key)}`);
+    return `${this.ids.get(key)}`;
   }
 
   isAt(path: string, inode: SimInode): boolean {

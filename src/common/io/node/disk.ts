@@ -155,6 +155,13 @@ export class NodeDisk implements Disk {
     return idAt(path);
   }
 
+  versionOf(directory: string): Promise<string | null> {
+    return call<Stats>(directory, 'stat', (done) => fs.stat(directory, done)).then(
+      (stats) => `${idIn(stats)} ${stats.mtimeMs} ${stats.ctimeMs}`,
+      nullIfMissing,
+    );
+  }
+
   async isWritable(path: string): Promise<boolean> {
     const access = run(path, 'access', (done) => fs.access(path, R_OK | W_OK, done));
     // access(2) ignores the capabilities of a user other than root, and a network file system may

@@ -303,7 +303,7 @@ export class Tree extends ZnodeReader implements TreeParts {
 
   /**
    * Removes a leaf that is on no list. The caller updates the parent's pzxid. With `keepsRow`, the
-   * row stays in `removed` until `freeRemoved`.
+   * row stays in `removed` until `freeOneRemoved`.
    */
   remove(row: Row, keepsRow = false): void {
     const rows = this.rows;
@@ -323,8 +323,11 @@ export class Tree extends ZnodeReader implements TreeParts {
     else this.free(row);
   }
 
-  freeRemoved(): void {
-    while (!this.removed.isEmpty) this.free(this.removed.shift());
+  /** False if no removed row is left. */
+  freeOneRemoved(): boolean {
+    if (this.removed.isEmpty) return false;
+    this.free(this.removed.shift());
+    return true;
   }
 
   private free(row: Row): void {

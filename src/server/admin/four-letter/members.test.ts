@@ -28,12 +28,10 @@ function member(serverId: number, some: Partial<MemberRow> = {}): MemberRow {
 function gossipOf(...members: MemberRow[]) {
   const counters = { refutations: 5, refusedMembers: 6, refusedFacts: 8, foreignEntries: 7 };
   const driver = {
-    members: () => members,
-    gossip: { healthScore: 1, counters },
+    gossip: { rows: members, healthScore: 1, counters },
     packetsReceived: 20,
     packetsSent: 30,
-    streamCount: 2,
-    frames: { dropped: { wrongKey: 4, oversized: 0 } },
+    ports: { streams: { count: 2 }, frames: { dropped: { wrongKey: 4, oversized: 0 } } },
   };
   return { driver, currentMeta: members[0]?.meta };
 }

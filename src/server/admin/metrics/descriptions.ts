@@ -164,7 +164,7 @@ const STORAGE: MetricGroup = {
     quoll_set_aside_directories:
       'Directories with [data that this server has given up](../operating/recovery.md#data-that-was-set-aside) in order to join an ensemble. They stay until you remove them. Alert above 0.',
     quoll_zookeeper_log_grown:
-      '1 if [ZooKeeper has run since the take-over](../migrating/troubleshooting.md#if-zookeeper-keeps-running). Alert when it is 1.',
+      '1 if [ZooKeeper has run since the take-over](../migrating/from-zookeeper.md#if-zookeeper-keeps-running). Alert when it is 1.',
   },
 };
 

@@ -120,7 +120,7 @@ function joining(): ServerConfig {
 }
 
 const run = (ms: number): Promise<void> => world.run(ms * 1_000);
-const incarnationOf = (agent: GossipAgent) => agent.driver?.members()[0]?.incarnation;
+const incarnationOf = (agent: GossipAgent) => agent.driver?.gossip.rows[0]?.incarnation;
 
 async function put(path: string, text: string): Promise<void> {
   const file = await disk.open(path, 'create');
@@ -169,7 +169,7 @@ describe('the gossip agent', () => {
     expect([agent.driver, faults.length > 0]).toEqual([null, true]);
     lastError = null;
     await run(10_000);
-    expect(agent.driver?.members()).toHaveLength(1);
+    expect(agent.driver?.gossip.rows).toHaveLength(1);
   });
 
   it.each([
@@ -186,7 +186,7 @@ describe('the gossip agent', () => {
     expect(logged).toEqual([expect.stringContaining(`cannot advertise ${name}:3888: use a`)]);
     role.publishedLine = null;
     await run(10_000);
-    expect(agent.driver?.members()).toHaveLength(1);
+    expect(agent.driver?.gossip.rows).toHaveLength(1);
   });
 
   it('restarts with a higher incarnation after a disk error, which is not reported as a bug', async () => {
@@ -206,7 +206,7 @@ describe('the gossip agent', () => {
     const agent = newAgent();
     agent.start();
     await run(1_500);
-    const own = agent.driver?.members()[0]?.meta;
+    const own = agent.driver?.gossip.rows[0]?.meta;
     if (own == null) throw new Error('it says nothing of itself');
     const said = { status: 'alive', incarnation: 1, life: 1, counter: 1 } as const;
     const server = { ...said, id: 'aa', meta: own };
@@ -234,10 +234,10 @@ describe('the gossip agent', () => {
     expect(logged[0]).toContain('no voter is known yet');
     servers.push({ ...line, addresses });
     await run(12_000);
-    const port = agent.driver?.port ?? 0;
+    const port = agent.driver?.ports.socket.port ?? 0;
     expect(port).toBeGreaterThan(1_024);
     expect([...host.ports.keys()]).toEqual([port]);
-    expect(agent.driver?.members()[0]?.meta).toMatchObject({
+    expect(agent.driver?.gossip.rows[0]?.meta).toMatchObject({
       address: `${host.address}:${port}`,
       role: 'observer',
       serverId: 0,
@@ -252,7 +252,7 @@ describe('the gossip agent', () => {
     const agent = newAgent(joining(), outside(servers));
     agent.start();
     await run(1_500);
-    expect(agent.driver?.members()).toHaveLength(1);
+    expect(agent.driver?.gossip.rows).toHaveLength(1);
     expect(logged).toEqual([]);
   });
 
@@ -265,6 +265,22 @@ describe('the gossip agent', () => {
     await run(35_000);
     expect(logged).toHaveLength(1);
     expect([host.sockets.size, host.ports.size]).toEqual([0, 0]);
+  });
+
+  it('follows a move that comes while it starts', async () => {
+    const role = outside([]);
+    const { gossipEndpoint } = role;
+    let port = 4_001;
+    role.gossipEndpoint = (...args) => {
+      const at = { port };
+      return gossipEndpoint(...args).then((endpoint) => ({ ...endpoint, ...at }));
+    };
+    const agent = newAgent(configOf(), role);
+    agent.start();
+    port = 4_002;
+    await agent.rebind();
+    await run(1_500);
+    expect([...host.sockets.keys()]).toEqual([4_002]);
   });
 
   it('leaks no socket when it is stopped while starting', async () => {

@@ -36,6 +36,7 @@ import {
   metaOf,
   voterAddresses,
 } from './meta.ts';
+import { type GossipPorts, openPorts } from './ports.ts';
 
 interface AgentIo extends BasicIo {
   /** Absent: gossip is off. */
@@ -101,6 +102,8 @@ export class GossipAgent {
   private fanout: number = GOSSIP_TUNING.degreeMax;
   private lastError: string | null = null;
   private isolatedChecks = 0;
+  /** Counts the changes of the role's endpoint. */
+  private moves = 0;
   private readonly scope = new Scope();
 
   private constructor(options: AgentOptions, gossip: GossipConfig) {
@@ -134,13 +137,15 @@ export class GossipAgent {
     const { clock, keyFile, peerSecurity } = this.options.io;
     this.scope.add(startTask(clock, 'gossipMetadata', () => this.refresh()));
     const keys = peerSecurity ?? keyFile;
-    if (keys !== undefined) this.scope.add(keys.onKeys((now) => this.driver?.setKeys(now)));
+    if (keys !== undefined)
+      this.scope.add(keys.onKeys((now) => this.driver?.ports.encryption.setKeys(now)));
     void this.startDriver();
   }
 
   /** Moves to the role's current endpoint. Without a driver, the next start does that. */
   async rebind(): Promise<void> {
     const { driver } = this;
+    this.moves += 1;
     if (driver === null || this.scope.isEnded) return;
     this.driver = null;
     await driver.stop();
@@ -177,7 +182,7 @@ export class GossipAgent {
   private checkIsolation(driver: GossipDriver): void {
     const { replica, role, io } = this.options;
     const hasPeers = role.isDynamic || role.servers.length > 1;
-    const isIsolated = driver.gossip?.size === 1 && hasPeers && replica.hasLeader;
+    const isIsolated = driver.gossip.size === 1 && hasPeers && replica.hasLeader;
     this.isolatedChecks = isIsolated ? this.isolatedChecks + 1 : 0;
     if (this.isolatedChecks !== CHECKS_BEFORE_ISOLATED) return;
     const message =
@@ -204,23 +209,24 @@ export class GossipAgent {
 
   private async startDriver(): Promise<void> {
     if (this.scope.isEnded) return;
-    let driver: GossipDriver | null = null;
+    const { moves } = this;
+    let ports: GossipPorts | undefined;
     try {
-      const { role } = this.options;
-      const endpoint = await role.gossipEndpoint(this.gossip, () => this.ownAddress());
-      driver = this.newDriver(endpoint);
-      this.driver = driver;
-      await driver.start();
+      const endpoint = await this.options.role.gossipEndpoint(this.gossip, () => this.ownAddress());
+      const options = this.driverOptions(endpoint);
+      // An address that cannot be advertised fails here, so that each attempt has the same error.
+      options.metaAt(options.port);
+      ports = await openPorts(options, await options.incarnations.next());
+      if (!this.scope.isEnded && moves === this.moves)
+        this.driver = new GossipDriver(options, ports);
     } catch (error) {
-      this.failed(error);
-      return;
+      await ports?.close();
+      return this.failed(error);
     }
-    if (this.scope.isEnded || this.driver !== driver) {
-      await driver.stop();
-      return;
-    }
+    const { driver } = this;
+    if (driver === null) return ports.close().then(() => this.startDriver());
     const { clock } = this.options.io;
-    driver.gossip?.limitIncarnations(() => Math.floor(clock.wallMs() / INCARNATION_MS));
+    driver.gossip.limitIncarnations(() => Math.floor(clock.wallMs() / INCARNATION_MS));
     this.lastError = null;
     this.fanout = GOSSIP_TUNING.degreeMax;
     this.membersChanged();
@@ -246,17 +252,16 @@ export class GossipAgent {
     throw lastError;
   }
 
-  private newDriver(endpoint: GossipEndpoint): GossipDriver {
+  private driverOptions(endpoint: GossipEndpoint): DriverOptions {
     const { io, storage, applied, reader, guard } = this.options;
     const { network, checksums, clock, logger, secrets } = io;
     const { datagrams, ciphers = null } = io;
-    const keys = (io.peerSecurity ?? io.keyFile)?.keys ?? [];
     const { replicaId, clusterId } = storage.identity;
     if (datagrams === undefined) throw new Error('UDP is not available in this process');
     const nowMs = () => clock.monotonicMs();
     const timeouts = new PeerTimeouts(this.options.config.timeouts, nowMs);
     const refusalLog = new RefusalLog(clock, logger);
-    const driver: GossipDriver = new GossipDriver({
+    return {
       // Gossip encrypts its own packets and streams.
       io: {
         network,
@@ -271,7 +276,7 @@ export class GossipAgent {
       datagrams,
       secrets,
       ciphers,
-      keys,
+      keys: () => (io.peerSecurity ?? io.keyFile)?.keys ?? [],
       mayRead: (address) => guard.mayGossipTo(address),
       clusterId,
       chain: chainHash(checksums),
@@ -287,20 +292,20 @@ export class GossipAgent {
         const advice = 'use a host name of at most 200 ASCII characters, or an IP address';
         throw new Error(`cannot advertise ${this.meta.address}: ${advice}`);
       },
-      anchor: applied(),
+      anchor: applied,
       onFailed: (error) => this.failed(error),
       onDeliveries: (entries, after) => reader?.onDeliveries(entries, after),
       onFetchFrom: (member) => reader?.onFetchFrom(member),
-      onChange: (change) => this.logChange(change, driver),
-    });
-    return driver;
+      onChange: (change) => this.logChange(change),
+    };
   }
 
   /** Operators watch the configured servers. There may be thousands of dynamic observers. */
-  private logChange({ kind, id, incarnation, member }: MemberChange, driver: GossipDriver): void {
+  private logChange({ kind, id, incarnation, member }: MemberChange): void {
     const message = CHANGE_MESSAGES[kind];
     if (message === undefined) return;
-    const meta = member?.meta ?? driver.members().find((row) => row.id === id)?.meta ?? null;
+    const meta =
+      member?.meta ?? this.driver?.gossip.rows.find((row) => row.id === id)?.meta ?? null;
     const { logger } = this.options.io;
     const fields = { server: serverOfTag(meta?.serverId), address: meta?.address, id, incarnation };
     if (meta !== null && isRoot(meta)) logger.info(fields, message);

@@ -17,8 +17,9 @@ import type { Entry } from '../../../core/paxos/entry.ts';
 import { EventLoopTurn } from '../../replica/turn.ts';
 import { chainHash, GENESIS_HASH } from '../../storage/log/record.ts';
 import { peerTime } from '../transport/peer-timeouts.test-helper.ts';
-import { GossipDriver } from './driver.ts';
+import { type DriverOptions, GossipDriver } from './driver.ts';
 import type { DeliveredEntry } from './entries.ts';
+import { openPorts } from './ports.ts';
 
 const PORT = 3888;
 const checksums = new NodeChecksums();
@@ -42,12 +43,12 @@ export function anchorOf(log: readonly Entry[], slot: number): Anchor {
 
 interface MachineOptions {
   readonly role?: Meta['role'];
-  readonly keys?: readonly Uint8Array[];
+  keys?: readonly Uint8Array[];
   readonly cluster?: number;
-  readonly anchor?: Anchor;
+  anchor?: Anchor;
   readonly port?: number;
   /** Runs while its ports are being opened. */
-  readonly whileOpening?: (driver: GossipDriver) => Promise<void>;
+  readonly whileOpening?: (options: MachineOptions) => void;
 }
 
 /** A machine with a driver on it, which can be killed and started again. */
@@ -113,14 +114,14 @@ export class Machine {
     const nowMs = () => clock.monotonicMs();
     const turn = new EventLoopTurn(clock);
     const datagrams = new SimDatagrams(this.process, host);
-    this.driver = new GossipDriver({
+    const driving: DriverOptions = {
       mayRead: () => true,
       io: { network, checksums, turn, logger: silentLogger, ...peerTime(nowMs) },
       clock,
       datagrams: {
         addressTowards: (peer) => datagrams.addressTowards(peer),
         open: async (...args) => {
-          await options.whileOpening?.(this.driver);
+          options.whileOpening?.(options);
           return datagrams.open(...args);
         },
       },
@@ -141,9 +142,9 @@ export class Machine {
       clusterId: new Uint8Array(16).fill(options.cluster ?? 1),
       host: undefined,
       port: options.port ?? PORT,
-      keys: options.keys ?? [],
+      keys: () => options.keys ?? [],
       metaAt: () => this.meta,
-      anchor: options.anchor ?? anchorOf([], 0),
+      anchor: () => options.anchor ?? anchorOf([], 0),
       onFailed: (error) => this.failures.push(error),
       onDeliveries: (entries, after) => {
         this.delivered.push(...entries);
@@ -151,8 +152,9 @@ export class Machine {
       },
       onFetchFrom: ({ id }) => this.fetches.push(id),
       onChange: (change) => this.changes.push(change),
-    });
-    await this.driver.start();
+    };
+    const ports = await openPorts(driving, await driving.incarnations.next());
+    this.driver = new GossipDriver(driving, ports);
   }
 
   kill(): void {
@@ -162,12 +164,12 @@ export class Machine {
 
   /** The status and incarnation of `other` in this machine's view. */
   statusOf(other: Machine): string {
-    const row = this.driver.members().find(({ id }) => id === other.id);
+    const row = this.driver.gossip.rows.find(({ id }) => id === other.id);
     return row === undefined ? 'unknown' : `${row.status} ${row.incarnation}`;
   }
 
   get dropped(): Record<string, number> {
-    const all = Object.entries(this.driver.frames?.dropped ?? {});
+    const all = Object.entries(this.driver.ports.frames.dropped);
     return Object.fromEntries(all.filter(([, count]) => count > 0));
   }
 }

@@ -1,6 +1,5 @@
 import { describe, expect, it } from 'vitest';
 import { anchorOf, logOf, type Machine, Machines } from './driver.test-helper.ts';
-import type { GossipDriver } from './driver.ts';
 
 const key = (byte: number): Uint8Array => new Uint8Array(32).fill(byte);
 const LOG = logOf(40);
@@ -128,14 +127,16 @@ describe('a free port', () => {
     const machines = new Machines();
     const machine = await machines.add({ port: 0 });
     const { driver, host } = machine;
-    expect(driver.port).toBeGreaterThan(0);
-    expect([...host.ports.keys(), ...host.sockets.keys()]).toEqual([driver.port, driver.port]);
+    expect(driver.ports.socket.port).toBeGreaterThan(0);
+    expect([...host.ports.keys(), ...host.sockets.keys()]).toEqual(
+      Array(2).fill(driver.ports.socket.port),
+    );
     await driver.stop();
     // The next one is taken, for streams only.
     host.ports.set(host.nextPort, { process: machine.process, accept: () => null });
     const taken = host.nextPort;
     await machine.start();
-    expect(machine.driver.port).toBe(taken + 1);
+    expect(machine.driver.ports.socket.port).toBe(taken + 1);
     expect([...host.sockets.keys()]).toEqual([taken + 1]);
   });
 });
@@ -147,7 +148,7 @@ describe('keys', () => {
     await machines.until(() => everyoneKnows(all));
     for (const keys of [[key(1), key(2)], [key(2), key(1)], [key(2)]]) {
       for (const { driver } of all) {
-        driver.setKeys(keys);
+        driver.ports.encryption.setKeys(keys);
         await machines.run(2_000);
       }
     }
@@ -159,7 +160,7 @@ describe('keys', () => {
   it('that are revoked while a driver starts are not accepted', async () => {
     const machines = new Machines();
     const thief = await machines.add({ keys: [key(1)] });
-    const whileOpening = async (driver: GossipDriver): Promise<void> => driver.setKeys([key(2)]);
+    const whileOpening = (options) => Object.assign(options, { keys: [key(2)] });
     const machine = await machines.add({ keys: [key(1)], whileOpening });
     await machines.run(5_000);
     expect([machine.statusOf(thief), thief.statusOf(machine)]).toEqual(['unknown', 'unknown']);
@@ -176,9 +177,10 @@ describe('keys', () => {
     await machines.run(5_000);
     expect([a.statusOf(b), b.statusOf(a)]).toEqual(['alive 1', 'alive 1']);
     expect([a, b].map((one) => one.statusOf(stranger))).toEqual(['unknown', 'unknown']);
-    expect(stranger.driver.members()).toHaveLength(1);
+    expect(stranger.driver.gossip.rows).toHaveLength(1);
     expect(Object.keys({ ...a.dropped, ...b.dropped })).toEqual([reason]);
-    for (const { driver } of [a, b]) expect(driver.frames?.sendersKnown).toBeLessThanOrEqual(1);
+    for (const { driver } of [a, b])
+      expect(driver.ports.frames.sendersKnown).toBeLessThanOrEqual(1);
   });
 });
 
@@ -235,7 +237,7 @@ describe('an incarnation', () => {
     b.process.resume();
     await machines.until(() => b.failures.length > 0);
     expect(b.failures.map(String)).toEqual(['Error: EIO']);
-    expect(b.driver.members()).toEqual([]);
+    expect([b.host.sockets.size, b.host.ports.size]).toEqual([0, 0]);
   });
 });
 
@@ -249,7 +251,7 @@ describe('the log', () => {
     const [a] = (await machines.addMany(3)) as [Machine];
     announce(a, 1, 20);
     await machines.run(2_000);
-    expect(a.driver.gossip?.anchor.slot).toBe(0);
+    expect(a.driver.gossip.anchor.slot).toBe(0);
   });
 
   it('reaches readers completely and in order, from any starting slot', async () => {
@@ -283,7 +285,7 @@ describe('the log', () => {
     const reader = await machines.add({ role: 'observer', anchor: anchorOf(LOG, 4) });
     await machines.until(() => reader.fetches.length > 0);
     expect(voters.map(({ id }) => id)).toContain(reader.fetches[0]);
-    reader.driver.reset(anchorOf(LOG, 10));
+    announce(reader, 5, 10);
     for (const voter of voters) announce(voter, 11, 12);
     await machines.until(() => reader.delivered.length === 2);
     expect(reader.delivered.map(({ slot }) => slot)).toEqual([11, 12]);
@@ -303,15 +305,12 @@ describe('the log', () => {
 
   it('is still passed on if some of it arrived while the driver started', async () => {
     const machines = new Machines();
-    const whileOpening = async (driver: GossipDriver): Promise<void> => {
-      for (const entry of LOG.slice(0, 10)) driver.announce(entry);
-      await machines.run(1);
-    };
+    const whileOpening = (options) => Object.assign(options, { anchor: anchorOf(LOG, 10) });
     const reader = await machines.add({ role: 'observer', whileOpening });
-    expect(reader.driver.gossip?.anchor.slot).toBe(10);
+    expect(reader.driver.gossip.anchor.slot).toBe(10);
     announce(reader, 11, 20);
     await machines.run(1);
-    expect(reader.driver.gossip?.anchor.slot).toBe(20);
+    expect(reader.driver.gossip.anchor.slot).toBe(20);
   });
 
   it("that was forged stops the receiver's driver once the decided entry arrives", async () => {

@@ -1,14 +1,11 @@
 import type { Anchor } from '../../../common/base/anchor.ts';
-import { errorOf, hasSystemCode } from '../../../common/base/error-of.ts';
+import { errorOf } from '../../../common/base/error-of.ts';
 import { addressText } from '../../../common/base/format.ts';
 import { Prng } from '../../../common/base/prng.ts';
-import type { Ciphers } from '../../../common/io/ciphers.ts';
-import { type Clock, sleep } from '../../../common/io/clock.ts';
-import type { DatagramSocket, Datagrams } from '../../../common/io/datagrams.ts';
+import { sleep } from '../../../common/io/clock.ts';
 import type { Peer } from '../../../common/io/network.ts';
 import { checksIn, SCHEDULE } from '../../../common/io/schedule.ts';
 import { type PeriodicTask, schedulerOf } from '../../../common/io/scheduler.ts';
-import type { Secrets } from '../../../common/io/secrets.ts';
 import type { BroadcastEntry } from '../../../core/gossip/entry.ts';
 import { Gossip } from '../../../core/gossip/gossip.ts';
 import {
@@ -18,20 +15,15 @@ import {
   type Meta,
 } from '../../../core/gossip/member.ts';
 import type { GossipEnvelope, Ping } from '../../../core/gossip/messages.ts';
-import type { GossipOutput, MemberChange, MemberRow } from '../../../core/gossip/output.ts';
+import type { GossipOutput, MemberChange } from '../../../core/gossip/output.ts';
 import type { ChainHash, Entry } from '../../../core/paxos/entry.ts';
 import type { Flushable } from '../../replica/turn.ts';
 import { parseAddress } from '../transport/address.ts';
-import type { PeerIo } from '../transport/listener.ts';
-import { GossipEncryption } from './encryption.ts';
 import { type DeliveredEntry, fromCarried, hasValidHash } from './entries.ts';
-import { GossipFrameCodec } from './frames.ts';
 import { LogPublisher } from './log-publisher.ts';
-import { GossipStreams } from './streams.ts';
+import type { GossipPorts, PortsOptions } from './ports.ts';
 
 export const GOSSIP_TICK_MS: number = SCHEDULE.gossip.periodMs;
-/** How many ephemeral ports to try. */
-const PORT_ATTEMPTS = 8;
 /** The longest wait for the leave announcement to spread. */
 const LEAVE_TICKS_MAX = checksIn('gossip', 1_000);
 
@@ -42,29 +34,16 @@ export interface Incarnations {
   save(incarnation: number): Promise<void>;
 }
 
-export interface DriverOptions {
-  readonly io: PeerIo;
-  readonly clock: Clock;
-  readonly datagrams: Datagrams;
-  readonly secrets: Secrets;
-  /** Null where there is no encryption. */
-  readonly ciphers: Ciphers | null;
+export interface DriverOptions extends PortsOptions {
   readonly chain: ChainHash;
   readonly incarnations: Incarnations;
   readonly probeBase?: number | undefined;
-  readonly id: MemberId;
-  readonly clusterId: Uint8Array;
-  /** The address to listen on for packets and streams; undefined for all addresses. */
-  readonly host: string | undefined;
-  /** The port to listen on; 0 picks a free one. */
-  readonly port: number;
-  readonly keys: readonly Uint8Array[];
   /** Whether entries may be sent to this address. */
   readonly mayRead: (address: string) => boolean;
   /** This member's metadata, given the port that it listens on. */
   readonly metaAt: (port: number) => Meta;
   /** The last entry of the local log. */
-  readonly anchor: Anchor;
+  readonly anchor: () => Anchor;
   /** The next slots, each once and in order. */
   readonly onDeliveries: (entries: readonly DeliveredEntry[], after: Anchor) => void;
   /** No neighbour has the next slot any more, but this member has. */
@@ -74,15 +53,6 @@ export interface DriverOptions {
   readonly onFailed: (error: Error) => void;
 }
 
-/** The parts that exist only while the driver runs. */
-interface Running {
-  readonly gossip: Gossip;
-  readonly frames: GossipFrameCodec;
-  readonly encryption: GossipEncryption;
-  readonly streams: GossipStreams;
-  readonly socket: DatagramSocket;
-}
-
 /**
  * Connects the gossip core to packets, streams and timers. Gossip is advisory, so an error here
  * stops only the driver, never the server.
@@ -90,60 +60,50 @@ interface Running {
 export class GossipDriver implements Flushable {
   packetsReceived = 0;
   packetsSent = 0;
+  readonly gossip: Gossip;
+  readonly ports: GossipPorts;
   private readonly options: DriverOptions;
   private readonly publisher: LogPublisher;
-  private keys: readonly Uint8Array[];
-  /** The core and its sockets, or null while the driver is not running. */
-  private running: Running | null = null;
-  private ticks: PeriodicTask | null = null;
+  private readonly ticks: PeriodicTask;
   /** Time in which the core got no ticks, because of a stall or a save. */
   private missedMs = 0;
   /** The highest durable incarnation. `isSaving` is set while a higher one is being written. */
-  private saved = 0;
+  private saved: number;
   private isSaving = false;
   private isStopped = false;
   /** The last ping that was sent as a packet. */
   private ping: { readonly message: Ping; readonly sentMs: number } | null = null;
 
-  constructor(options: DriverOptions) {
+  /** Starts gossiping. If it throws, the caller closes the ports. */
+  constructor(options: DriverOptions, ports: GossipPorts) {
+    const { id, clock, mayRead, chain, secrets, probeBase } = options;
+    const { incarnation } = ports;
+    const meta = options.metaAt(ports.socket.port);
+    const anchor = options.anchor();
+    const seed = secrets.randomBytes(4);
+    const prng = new Prng(new DataView(seed.buffer, seed.byteOffset, 4).getUint32(0));
     this.options = options;
-    this.keys = options.keys;
-    this.publisher = new LogPublisher(options.anchor, isRoot(options.metaAt(options.port)));
-  }
-
-  /** Opens the ports and starts gossiping. Leaves nothing open if it fails. */
-  async start(): Promise<void> {
-    const { options } = this;
-    const { io, clock, secrets, ciphers, id, clusterId, host, port } = options;
-    const incarnation = await options.incarnations.next();
+    this.ports = ports;
     this.saved = incarnation;
-    const { checksums } = io;
-    const encryption = new GossipEncryption({ ciphers, checksums, secrets, incarnation });
-    encryption.setKeys(this.keys);
-    const frames = new GossipFrameCodec({ id, clusterId, checksums, encryption });
-    const streams = new GossipStreams({
-      io,
-      clock,
-      secrets,
-      frames,
-      receive: ({ from, message }) => this.step((gossip) => gossip.receive(from, message, null)),
-      keptAddresses: () => this.gossip?.fedAddresses ?? [],
-      onReceiving: () => this.ticks?.wake(),
+    this.publisher = new LogPublisher(anchor, isRoot(meta));
+    this.gossip = new Gossip({
+      id,
+      incarnation,
+      meta,
+      anchor,
+      hasValidHash: (entry) => hasValidHash(chain, entry),
+      mayRead,
+      random: () => prng.fraction(),
+      probeBase,
     });
-    const socket = await this.open(streams, host, port);
     // The keys may have been rotated while the ports were opening.
-    encryption.setKeys(this.keys);
-    try {
-      const gossip = this.newGossip(incarnation, socket.port);
-      this.running = { gossip, frames, encryption, streams, socket };
-    } catch (error) {
-      await Promise.all([socket.close(), streams.close()]);
-      throw error;
-    }
-    if (this.isStopped) {
-      await this.stop();
-      return;
-    }
+    ports.encryption.setKeys(options.keys());
+    ports.bind({
+      onPacket: (bytes, from) => this.onPacket(bytes, from),
+      onFrame: ({ from, message }) => this.step((gossip) => gossip.receive(from, message, null)),
+      onReceiving: () => this.ticks.wake(),
+      keptAddresses: () => this.gossip.fedAddresses,
+    });
     this.ticks = schedulerOf(clock).start('gossip', (stalledMs) => this.tick(stalledMs));
   }
 
@@ -159,11 +119,10 @@ export class GossipDriver implements Flushable {
 
   /** Stops immediately. */
   async stop(): Promise<void> {
-    const { running } = this;
+    if (this.isStopped) return;
     this.isStopped = true;
-    this.running = null;
-    this.ticks?.stop();
-    await Promise.all([running?.socket.close(), running?.streams.close()]);
+    this.ticks.stop();
+    await this.ports.close();
   }
 
   join(seeds: readonly string[]): void {
@@ -183,16 +142,9 @@ export class GossipDriver implements Flushable {
     this.step((gossip) => gossip.limitFanout(max));
   }
 
-  setKeys(keys: readonly Uint8Array[]): void {
-    this.keys = keys;
-    this.running?.encryption.setKeys(keys);
-  }
-
   /** Must be called for every decided entry in order, however it arrived. */
   announce(entry: Entry): void {
-    // Before the start, only track the position at which gossip will begin.
-    if (this.running === null) this.publisher.reset(entry);
-    else if (this.publisher.announce(entry)) this.options.io.turn.add(this);
+    if (!this.isStopped && this.publisher.announce(entry)) this.options.io.turn.add(this);
   }
 
   /** A long frame of the log is arriving by another route. */
@@ -200,100 +152,22 @@ export class GossipDriver implements Flushable {
     this.step((gossip) => gossip.noteReceiving());
   }
 
-  /** A snapshot was installed. */
-  reset(anchor: Anchor): void {
-    this.publisher.reset(anchor);
-    this.step((gossip) => gossip.reset(anchor));
-  }
-
-  /** The known members, this one first. Empty unless the driver runs. */
-  members(): MemberRow[] {
-    return this.running?.gossip.rows ?? [];
-  }
-
-  find(id: MemberId): GossipMember | undefined {
-    return this.running?.gossip.find(id);
-  }
-
-  get gossip(): Gossip | null {
-    return this.running?.gossip ?? null;
-  }
-
-  get frames(): GossipFrameCodec | null {
-    return this.running?.frames ?? null;
-  }
-
-  /** The port that it listens on; 0 before it starts. */
-  get port(): number {
-    return this.running?.socket.port ?? 0;
-  }
-
-  get streamCount(): number {
-    return this.running?.streams.count ?? 0;
-  }
-
   /** Publishes this turn's announced entries as one batch. */
   flush(): void {
     this.step((gossip) => this.publisher.publish(gossip));
   }
 
-  private get isReceiving(): boolean {
-    return this.running?.streams.isReceiving === true;
-  }
-
   private get isTalking(): boolean {
-    const gossip = this.running?.gossip;
-    return gossip !== undefined && gossip.size > 1 && !gossip.isQuiet;
-  }
-
-  /** Packets and streams have the same port. */
-  private async open(
-    streams: GossipStreams,
-    host: string | undefined,
-    wanted: number,
-  ): Promise<DatagramSocket> {
-    for (let attempt = 1; ; attempt++) {
-      const socket = await this.options.datagrams.open({ host, port: wanted }, (bytes, from) =>
-        this.onPacket(bytes, from),
-      );
-      try {
-        await streams.open(host, socket.port);
-        return socket;
-      } catch (error) {
-        await socket.close();
-        // A free UDP port may be in use for TCP.
-        const isTaken = wanted === 0 && hasSystemCode(error, 'EADDRINUSE');
-        if (!isTaken || attempt === PORT_ATTEMPTS) throw error;
-      }
-    }
-  }
-
-  private newGossip(incarnation: number, port: number): Gossip {
-    const { id, metaAt, mayRead, chain, secrets } = this.options;
-    const seed = secrets.randomBytes(4);
-    const prng = new Prng(new DataView(seed.buffer, seed.byteOffset, 4).getUint32(0));
-    const { anchor } = this.publisher;
-    return new Gossip({
-      id,
-      incarnation,
-      meta: metaAt(port),
-      anchor,
-      hasValidHash: (entry) => hasValidHash(chain, entry),
-      mayRead,
-      random: () => prng.fraction(),
-      probeBase: this.options.probeBase,
-    });
+    return !this.isStopped && this.gossip.size > 1 && !this.gossip.isQuiet;
   }
 
   private onPacket(bytes: Uint8Array, from: Peer): void {
-    const { running } = this;
-    if (running === null || this.isSaving) return;
+    const { frames } = this.ports;
+    if (this.isStopped || this.isSaving) return;
     this.packetsReceived += 1;
-    const frame = running.frames.openPacket(bytes);
+    const frame = frames.openPacket(bytes);
     if (frame === null) {
-      this.options.io.refusalLog.note('gossip-dropped', from.host, {
-        reason: running.frames.lastDrop,
-      });
+      this.options.io.refusalLog.note('gossip-dropped', from.host, { reason: frames.lastDrop });
       return;
     }
     if (frame.message.type === 'ack') this.timeAck(frame.from, frame.message.number);
@@ -304,7 +178,7 @@ export class GossipDriver implements Flushable {
     const { ping } = this;
     if (ping?.message.target !== from || ping.message.number !== number) return;
     this.ping = null;
-    this.gossip?.noteRoundTrip(from, this.options.io.nowMs() - ping.sentMs);
+    this.gossip.noteRoundTrip(from, this.options.io.nowMs() - ping.sentMs);
   }
 
   /**
@@ -318,7 +192,7 @@ export class GossipDriver implements Flushable {
     this.missedMs = 0;
     this.step((gossip) => {
       if (missed > 0) gossip.stalled(missed);
-      if (this.isReceiving) gossip.noteReceiving();
+      if (this.ports.streams.isReceiving) gossip.noteReceiving();
       // Tick after a stall too: on a starved machine every timer is late.
       gossip.tick();
     });
@@ -326,27 +200,26 @@ export class GossipDriver implements Flushable {
   }
 
   private sleepIfIdle(): void {
-    const idleTicks = this.isSaving || this.isReceiving ? 0 : (this.gossip?.idleTicks ?? 0);
+    const idleTicks = this.isSaving || this.ports.streams.isReceiving ? 0 : this.gossip.idleTicks;
     // Work that is due between two shared wake-ups waits for the later one.
-    this.ticks?.sleep(idleTicks > 0 ? (idleTicks + 1) * GOSSIP_TICK_MS : 0);
+    this.ticks.sleep(idleTicks > 0 ? (idleTicks + 1) * GOSSIP_TICK_MS : 0);
   }
 
   private step(act: (gossip: Gossip) => void): void {
-    const { running } = this;
-    if (running === null) return;
-    const { gossip } = running;
+    if (this.isStopped) return;
+    const { gossip } = this;
     let output: GossipOutput;
     try {
-      gossip.skip(this.ticks?.takeSkipped() ?? 0);
+      gossip.skip(this.ticks.takeSkipped());
       act(gossip);
-      if (this.ticks?.isAsleep === true) this.sleepIfIdle();
+      if (this.ticks.isAsleep) this.sleepIfIdle();
       if (this.isSaving) return;
       if (gossip.incarnation > this.saved) {
         this.save(gossip.incarnation);
         return;
       }
       output = gossip.drain();
-      for (const envelope of output.sends) this.send(running, envelope);
+      for (const envelope of output.sends) this.send(envelope);
     } catch (error) {
       this.fail(error);
       return;
@@ -361,29 +234,30 @@ export class GossipDriver implements Flushable {
       () => {
         this.isSaving = false;
         this.saved = incarnation;
-        if (this.running !== null) this.running.encryption.incarnation = incarnation;
+        this.ports.encryption.incarnation = incarnation;
         this.step(() => {});
       },
       (error: unknown) => this.fail(error),
     );
   }
 
-  private send(running: Running, { address, message, stream }: GossipEnvelope): void {
+  private send({ address, message, stream }: GossipEnvelope): void {
+    const { streams, frames, socket } = this.ports;
     if (stream) {
-      running.streams.send(address, message);
+      streams.send(address, message);
       return;
     }
     const to = parseAddress(address);
-    const packet = to === null ? null : running.frames.packet(message);
+    const packet = to === null ? null : frames.packet(message);
     if (to === null || packet === null) return;
     this.packetsSent += 1;
     if (message.type === 'ping') this.ping = { message, sentMs: this.options.io.nowMs() };
-    running.socket.send(to, packet);
+    socket.send(to, packet);
   }
 
   private emit(gossip: Gossip, { changes, deliveries, fetchFrom }: GossipOutput): void {
     // A new member may be a candidate for a link.
-    if (changes.length > 0) this.ticks?.wake();
+    if (changes.length > 0) this.ticks.wake();
     if (changes.length > 0 && this.publisher.setReaders(hasReaders(gossip))) {
       this.options.io.turn.add(this);
     }

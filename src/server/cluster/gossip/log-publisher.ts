@@ -28,11 +28,6 @@ export class LogPublisher {
     this.isRoot = isRoot;
   }
 
-  /** The last entry of the log. */
-  get anchor(): Anchor {
-    return { slot: this.slot, hash: this.hash };
-  }
-
   /** Returns true if the caller must schedule `publish` for the end of this turn. */
   announce(entry: Entry): boolean {
     const { slot, hash } = entry;
@@ -57,14 +52,6 @@ export class LogPublisher {
     this.slot = slot;
     this.hash = hash;
     this.isHolding = true;
-  }
-
-  reset(anchor: Anchor): void {
-    if (anchor.slot <= this.slot) return;
-    this.batch = [];
-    this.slot = anchor.slot;
-    this.hash = anchor.hash;
-    this.isBehind = true;
   }
 
   setRoot(isRoot: boolean): void {

@@ -4,7 +4,7 @@ import { CHECKS } from '../../../common/base/check.ts';
 import { Reader } from '../../../common/base/reader.ts';
 import type { BasicIo } from '../../../common/io/basic-io.ts';
 import { SCHEDULE } from '../../../common/io/schedule.ts';
-import { startTask } from '../../../common/io/scheduler.ts';
+import { schedulerOf } from '../../../common/io/scheduler.ts';
 import type { Scope } from '../../../common/io/scope.ts';
 import type { NamedServer } from '../../../common/protocol/ensemble-text.ts';
 import type { Configuration } from '../../../core/paxos/configuration.ts';
@@ -193,7 +193,10 @@ export class LineageDriver {
     // An empty server has no data that another ensemble could replace.
     const isEmpty = this.clusterId === null && this.ancestors.length === 0;
     this.startedMs ??= isEmpty ? Number.NEGATIVE_INFINITY : this.io.clock.monotonicMs();
-    this.scope.add(startTask(this.io.clock, 'lineage', () => this.round()));
+    const task = schedulerOf(this.io.clock).start('lineage', () => {
+      if (this.round() === 'idle') task.rest();
+    });
+    this.scope.own(task);
     this.round();
   }
 
@@ -316,6 +319,7 @@ export class LineageDriver {
   leave(): void {
     const reason = this.plan.conflict?.side === 'new' ? 'abandoned' : 'replaced';
     this.departure ??= this.setAsideRequest(reason, 'the operator chose the other ensemble');
+    schedulerOf(this.io.clock).noteChange();
     this.scope.after(this.io.clock, ROUND_MS / 4, () => this.round());
   }
 
@@ -342,6 +346,9 @@ export class LineageDriver {
     const { state, actions } = stepLineage(this.state, facts);
     if (CHECKS) checkStep(this.state, facts, { state, actions });
     this.state = state;
+    const { conflict, misplaced, holds } = state.plan;
+    if (neighbors.callers.size > 0 || (conflict ?? misplaced ?? holds[0]))
+      schedulerOf(this.io.clock).noteChange();
     for (const action of actions) this.perform(action);
     if (this.departure === null)
       this.conflictReporter.update(clusterId, neighbors.all, state.plan.conflict !== null);
@@ -402,12 +409,12 @@ export class LineageDriver {
     }
   }
 
-  private round(): void {
+  private round(): 'idle' | 'busy' {
     const { localHistory, neighbors, departure } = this;
     const { instance } = localHistory;
-    if (this.scope.isEnded || this.clusterId === null) return;
+    if (this.scope.isEnded || this.clusterId === null) return 'busy';
     if (departure && this.mayDepart) instance?.startOver(departure).catch(this.retry);
-    if (departure) return;
+    if (departure) return 'busy';
     this.review();
     void this.save();
     this.searchWrites();
@@ -415,7 +422,10 @@ export class LineageDriver {
     // Members that do not reach the other ensemble themselves learn of it from this server.
     const hasNews = this.summary.live.heldBy.some(({ isFirstHand }) => isFirstHand);
     const purpose = hasNews ? Purpose.lineageNews : Purpose.lineage;
-    neighbors.poll(this.unsettled(), () => this.review(), purpose);
+    const unsettled = this.unsettled();
+    neighbors.poll(unsettled, () => this.review(), purpose);
+    const isDone = unsettled.length === 0 && this.ancestors === this.stored;
+    return isDone && instance?.replica.hasLeader === true ? 'idle' : 'busy';
   }
 
   private save(): Promise<unknown> {

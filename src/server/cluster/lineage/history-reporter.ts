@@ -54,6 +54,7 @@ export class LocalHistoryReporter {
   private readonly quorumLostMs: number;
   /** When this server last had a leader. */
   leaderMs: number = Number.NEGATIVE_INFINITY;
+  private wasLed = false;
   /** Cached, because a peer's question is answered at once, and reading the log takes time. */
   private position: ReplicaPosition | null = null;
 
@@ -77,13 +78,20 @@ export class LocalHistoryReporter {
     this.instance = null;
   }
 
-  /** Call it regularly, and before the instance ends: an outage counts from the last call. */
+  /** Call it regularly, and before the instance ends. */
   noteLeader(): void {
-    if (this.isLed) this.leaderMs = this.clock.monotonicMs();
+    const { isLed, instance } = this;
+    const nowMs = this.clock.monotonicMs();
+    if (isLed) this.leaderMs = nowMs;
+    // The last call may be seconds old.
+    else if (this.wasLed && instance !== null)
+      this.leaderMs = Math.max(this.leaderMs, instance.replica.stats.lookingSinceMs ?? nowMs);
+    this.wasLed = isLed;
   }
 
   describe(): Description {
     const { instance, position } = this;
+    this.noteLeader();
     const leaderlessMs = this.isLed ? 0 : this.clock.monotonicMs() - this.leaderMs;
     const hasLeader = leaderlessMs < this.quorumLostMs;
     const paxos = instance?.replica.paxos;

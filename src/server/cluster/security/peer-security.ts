@@ -48,10 +48,10 @@ interface LoggedMembers {
 
 /** Applies `sslQuorum` and `quorum.auth.*` to the quorum port and to gossip. */
 export class PeerSecurity implements PeerAuthorizer, QuorumPeers {
+  readonly ring: KeyRing;
   private readonly config: Config;
   private readonly io: PeerSecurityIo;
   private readonly isDialled: boolean;
-  private readonly ring: KeyRing;
   private readonly refusalLog: RefusalLog;
   private readonly listeners = new Set<KeyListener>();
   /** Null until `start`. A take-over tries its credentials before that. */
@@ -62,12 +62,12 @@ export class PeerSecurity implements PeerAuthorizer, QuorumPeers {
   private exchange: GossipKeyExchange | null = null;
   private check: NewCredentialsCheck | null = null;
 
-  constructor(config: Config, io: PeerSecurityIo, scope: Scope) {
+  constructor(config: Config, io: PeerSecurityIo, scope: Scope, ring?: KeyRing) {
     this.scope = scope;
     this.config = config;
     this.io = io;
     this.isDialled = [config.quorumTls, config.quorumAuth].some((layer) => layer?.isDialled);
-    this.ring = new KeyRing(io.clock, io.secrets);
+    this.ring = ring ?? new KeyRing(io.clock, io.secrets);
     this.refusalLog = new RefusalLog(io.clock, io.logger);
     io.security.setPeers(this);
     if (io.keyFile !== undefined) scope.add(io.keyFile.onKeys(() => this.notify()));

@@ -147,6 +147,19 @@ export class PeerConnections implements PeerPort, Connections {
     this.outgoing.get(id)?.sendKeepalive();
   }
 
+  sendKeepalives(): void {
+    this.queueKeepalives();
+    for (const { frames } of this.incoming.values()) frames.flush();
+  }
+
+  private queueKeepalives(): void {
+    for (const link of this.outgoing.values()) link.sendKeepalive();
+    for (const { frames } of this.incoming.values()) {
+      frames.begin(FrameType.alive);
+      frames.end();
+    }
+  }
+
   callerOf(id: number): MemberGreeting | null {
     return this.incoming.get(id)?.hello ?? null;
   }
@@ -408,7 +421,7 @@ export class PeerConnections implements PeerPort, Connections {
     const from = caller.hello.serverId;
     switch (type) {
       case FrameType.alive:
-        this.diskSpace.set(from, payload.bool());
+        this.noteDiskSpace(from, payload.bool());
         // The sender's feature level, which only version 0.11.0 uses.
         payload.skip(4);
         if (payload.remaining > 0) gate.onReport(from, payload);
@@ -455,6 +468,11 @@ export class PeerConnections implements PeerPort, Connections {
     }
   }
 
+  private noteDiskSpace(id: number, hasSpace: boolean): void {
+    if (hasSpace !== this.diskSpace.get(id)) schedulerOf(this.options.clock).noteChange();
+    this.diskSpace.set(id, hasSpace);
+  }
+
   private receiveReturned(from: number, type: number, payload: Reader): void {
     receiveSessionFrame(this.replica.inbox, from, type, payload, this.isOneProcess(from));
   }
@@ -462,11 +480,7 @@ export class PeerConnections implements PeerPort, Connections {
   private check(wasStalled: boolean): void {
     const { io, clock, listener, extraMs } = this.options;
     const nowMs = io.nowMs();
-    for (const link of this.outgoing.values()) link.sendKeepalive();
-    for (const { frames } of this.incoming.values()) {
-      frames.begin(FrameType.alive);
-      frames.end();
-    }
+    this.queueKeepalives();
     // After a local stall, keepalives are waiting in the sockets. Read them before any timeout.
     if (wasStalled) return;
     const { normalMs } = io.timeouts.configured.linkSilence;
@@ -484,6 +498,7 @@ export class PeerConnections implements PeerPort, Connections {
       const silentMs = nowMs - (link.frames?.heardMs ?? nowMs);
       if (silentMs > normalMs) this.overdue.add(id);
     }
+    if (this.overdue.size > 0) schedulerOf(clock).noteChange();
     listener.sweep();
   }
 }

@@ -222,7 +222,7 @@ export const own: KeySection = {
       'quoll.takeOver',
       word('false', 'true', 'preload'),
       'false',
-      '`true` takes over the data and sessions of a stopped ZooKeeper in the same directories. `preload` follows a running one until `quoll cutover`. No effect once the take-over is complete.',
+      '`true` takes over the data and sessions of a stopped ZooKeeper in the same directories. `preload` follows a running one until `quoll cutover`. After the take-over, both keep a server without data from starting an empty tree, and make it fence ZooKeeper again after a replaced disk or a restore.',
     ),
     honoured(
       'quoll.firstInstall',

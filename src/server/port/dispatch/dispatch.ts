@@ -6,8 +6,11 @@ import { authorize } from '../auth/authorize.ts';
 import type { Caller } from '../caller.ts';
 import { noteLargeRequest } from '../monitoring/large-message-hooks.ts';
 import { needsLeader, type OpcodeEntry, operationOf } from './opcodes.ts';
+import { passesPausedCommand } from './paused-command.ts';
 import { elapsedMs, PendingKind } from './pending.ts';
 import { addedBytesOfRead, costOfRead } from './read-cost.ts';
+
+const XID_BYTES = 4;
 
 /**
  * Authorizes one request of an established session, then runs or defers it. The reader is at the
@@ -102,10 +105,13 @@ function isClosing({ phase }: Caller): boolean {
 
 /** For the oldest deferred request, which no write follows. */
 function mustWait(caller: Caller, reader: Reader): boolean {
-  if (caller.replies.output.bytes > OUTPUT_HIGH_WATER_BYTES || caller.waitsForEvents()) return true;
+  if (caller.replies.output.bytes > OUTPUT_HIGH_WATER_BYTES) return true;
+  const { kind, bytes, view, detail: from, extra: to } = caller.pending;
+  const passes =
+    kind === PendingKind.request && passesPausedCommand(caller, bytes, from + XID_BYTES, to);
+  if (!passes && caller.waitsForEvents()) return true;
   if (!caller.replies.output.needsAdmission) return false;
   // The estimate from its arrival may be out of date, above all on a server that lagged.
-  const { bytes, view, detail: from, extra: to } = caller.pending;
   reader.reset(bytes, view, from, to);
   reader.i32();
   return !admits(caller, reader, reader.i32());

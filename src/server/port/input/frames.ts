@@ -7,7 +7,7 @@ import {
 } from '../../../common/base/limits.ts';
 import { DecodeError, Reader } from '../../../common/base/reader.ts';
 import type { Stream } from '../../../common/io/network.ts';
-import type { Work } from '../../../common/io/slices.ts';
+import type { SlicedWorkQueue, Work } from '../../../common/io/slices.ts';
 import { Op } from '../../../common/protocol/constants.ts';
 import type { RefusalCode } from '../../refusals/reasons.ts';
 import type { ConnectHandshake } from '../accept/handshake.ts';
@@ -17,6 +17,7 @@ import {
   OutOfOrderPingResponder,
   type WaitingInput,
 } from '../dispatch/out-of-order-ping-responder.ts';
+import { passesPausedCommand } from '../dispatch/paused-command.ts';
 import type { KeeperFraming } from '../keeper/framing.ts';
 import { LargeFrame } from '../keeper/large-frame.ts';
 import { noteRefusedFrame } from '../monitoring/large-message-hooks.ts';
@@ -40,6 +41,8 @@ const REQUEST_HEADER_BYTES = 8;
 const RESTORE_BYTES_MIN = 512;
 /** A watch with a path of this length costs about one unit of `Work`. */
 const RESTORE_BYTES_PER_UNIT = 24;
+/** Less than a handshake takes, because its session can expire until it has been read. */
+const HANDSHAKE_COST = 20;
 
 /** The frame stage: splits a stream into frames in place, and decides when each may run. */
 export class FrameReader implements HeldInput, WaitingInput {
@@ -62,8 +65,8 @@ export class FrameReader implements HeldInput, WaitingInput {
   private readonly input = new InputBuffer();
   /** A frame above the size limit whose body is arriving. */
   private large: LargeFrame | null = null;
-  /** Whether the next request is a setWatches that has asked for a slice, and has got it. */
-  private restoring: 'no' | 'waiting' | 'allowed' = 'no';
+  /** Whether the next request is one that has asked for a slice, and has got it. */
+  private slice: 'no' | 'waiting' | 'allowed' = 'no';
   /** The turn in which `requestBytes` were handled. */
   private turnNumber = 0;
   private requestBytes = 0;
@@ -241,7 +244,7 @@ export class FrameReader implements HeldInput, WaitingInput {
       if (isGated) this.handleCharged(gate, bytes, view, end - length, end);
       else this.handleFrame(bytes, view, end - length, end);
       if (length > SCREENED_BYTES_MIN) this.precheck?.reset();
-      this.restoring = 'no';
+      this.slice = 'no';
     }
     return at;
   }
@@ -259,11 +262,15 @@ export class FrameReader implements HeldInput, WaitingInput {
     length: number,
   ): ConnectionWait | null {
     const { caller, gate } = this;
-    // The handshake has no opcode, and a request without one is refused when it is handled.
+    // It shows no change, so it does not wait for events.
+    if (caller.phase === 'greeting')
+      return this.waitsForSlice(caller.context.handshakes, HANDSHAKE_COST) ? 'handshake' : null;
+    // A request without an opcode is refused when it is handled.
     const opcode = caller.phase === 'ready' && at + 4 <= to ? view.getInt32(at) : null;
     if (opcode !== null && waitsForReads(caller, opcode)) return 'earlier-requests';
     if (opcode !== null && waitsForValues(caller, opcode)) return 'unread-replies';
-    if (caller.waitsForEvents()) return 'watch-events';
+    if (!passesPausedCommand(caller, bytes, at, to) && caller.waitsForEvents())
+      return 'watch-events';
     if (this.hasUsedShare()) return 'turn';
     if (opcode === null) return null;
     if (length > RESTORE_BYTES_MIN && this.waitsToRestore(opcode, length)) return 'watch-restore';
@@ -288,25 +295,29 @@ export class FrameReader implements HeldInput, WaitingInput {
     if (wait === 'turn') this.caller.markDirty();
   }
 
-  /**
-   * After a failover, thousands of clients send their watches in the same turn. Each large
-   * setWatches therefore waits for a slice.
-   */
   private waitsToRestore(opcode: number, length: number): boolean {
     if (opcode !== Op.setWatches && opcode !== Op.setWatches2) return false;
-    if (this.restoring === 'no') {
-      this.restoring = 'waiting';
-      this.caller.context.restores.add(this.allowRestore(length));
+    return this.waitsForSlice(this.caller.context.restores, length / RESTORE_BYTES_PER_UNIT);
+  }
+
+  /**
+   * After a failover, thousands of clients send their handshakes in the same turn, and later their
+   * watches. A request that comes alone gets its slice at once.
+   */
+  private waitsForSlice(queue: SlicedWorkQueue, cost: number): boolean {
+    if (this.slice === 'no') {
+      this.slice = 'waiting';
+      queue.add(this.takeSlice(cost));
     }
-    return this.restoring === 'waiting';
+    return this.slice === 'waiting';
   }
 
   /** The request runs when the connection wakes, at the end of the turn. */
-  private *allowRestore(length: number): Work {
+  private *takeSlice(cost: number): Work {
     if (this.isClosing()) return;
-    this.restoring = 'allowed';
+    this.slice = 'allowed';
     if (this.wait !== null) this.caller.markDirty();
-    yield length / RESTORE_BYTES_PER_UNIT;
+    yield cost;
   }
 
   private handleCharged(

@@ -21,7 +21,7 @@ const WILL_END: Record<ConnectionWait, (caller: Waiting, frames: FrameReader) =>
   'watch-events': awaitsEvents,
   turn: isFlushDue,
   'watch-restore': ({ context }, frames) =>
-    frames['restoring'] === 'waiting' && context.restores.size > 0,
+    frames['slice'] === 'waiting' && context.restores.size > 0,
   'write-check': awaitsBarrier,
   'tenant-sessions': (_, { gate }) => willRelease(gate),
   'tenant-rate': (_, { gate }) => willRelease(gate),

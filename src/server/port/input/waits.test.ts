@@ -92,7 +92,7 @@ const CAUSES: Record<ConnectionWait, () => Shared> = {
     const writer = server.use(B);
     const peer = server.use(A);
     pauseCommand(server, writer);
-    peer.send(READ);
+    peer.send(watch('/n'));
     return server;
   },
   turn: () => sending(new Shared({}), times(2_000, READ)),
@@ -165,7 +165,7 @@ it('a deferred read runs although its wait for events ended while the leader was
   const writer = server.use(B);
   const { readDelay } = server.replica;
   server.replica.delayRead = (client, id) => readDelay.begin(client, id, Infinity, Infinity);
-  server.exchange(peer, get('/n'));
+  server.exchange(peer, watch('/n'));
   server.replica.delayRead = () => false;
   pauseCommand(server, writer);
   readDelay.applied(Infinity, 0);
@@ -174,7 +174,7 @@ it('a deferred read runs although its wait for events ended while the leader was
   expect(replies(peer).map(({ xid }) => xid)).toEqual([1]);
   server.replica.liveness.setStandalone(true);
   server.clock.settle();
-  expect(replies(peer).map(({ xid }) => xid)).toEqual([1, 3]);
+  expect(replies(peer).map(({ xid }) => xid)).toEqual([1, 1]);
 });
 
 it('a half-closed connection ends although it read its last reply while the leader was silent', () => {

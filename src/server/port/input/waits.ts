@@ -14,7 +14,10 @@ export type ConnectionWait =
 
 /** Stops every request, even one that has not arrived completely. */
 export type Stall =
-  /** The session is being created or resumed. The reply to the handshake wakes it. */
+  /**
+   * The session is being created or resumed. The reply to the handshake wakes it. Before that, the
+   * handshake itself may wait for a slice.
+   */
   | 'handshake'
   /** A SASL token is verified off the event loop. The reply to it wakes the connection. */
   | 'authentication'

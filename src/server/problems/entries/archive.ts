@@ -70,7 +70,7 @@ export const ARCHIVE: Entries = {
       "Do not remove a history that is another ensemble's backup. Give this ensemble its own prefix in `quoll.archive.url` instead.",
     ],
     causes:
-      'Another ensemble has uploaded to the same URL: a rehearsal, a clone, or this ensemble before a second take-over. `quoll archive verify` and `quoll log` then need `--history` too. The histories are checked at each maintenance.',
+      'Another ensemble has uploaded to the same URL: a test restore, a clone, or this ensemble before a second take-over. `quoll archive verify` and `quoll log` then need `--history` too. The histories are checked at each maintenance.',
     see: ['docs/reference/archive.md#histories'],
   },
   'archive-retention-overdue': {
@@ -140,7 +140,7 @@ export const ARCHIVE: Entries = {
   'awaiting-archive': {
     steps: [
       'If the line has the field `servers`, read the logs of those servers, and give all voters the same archive.',
-      'If the archive has data, find the right history with `quoll archive list URL`, and run `quoll restore URL --history ID --into DATADIR` on each stopped server. The newest history may be that of a rehearsal, so check its hosts. To start empty, use another prefix.',
+      'If the archive has data, find the right history with `quoll archive list URL`, and run `quoll restore URL --history ID --into DATADIR` on each stopped server. The newest history may be that of a test restore, so check its hosts. To start empty, use another prefix.',
       'An automatic restore does not choose among several histories. It continues once you have removed the others with `quoll archive remove URL --history ID`.',
     ],
     causes:

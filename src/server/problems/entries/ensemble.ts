@@ -184,7 +184,7 @@ export const STATUS: Entries = {
       'A take-over or the way back has reached only some machines, or a ZooKeeper was started again by accident.',
     see: [
       'docs/migrating/from-zookeeper.md#take-over',
-      'docs/migrating/troubleshooting.md#cancel-a-take-over',
+      'docs/migrating/from-zookeeper.md#cancel-a-take-over',
     ],
   },
   'mixed-versions': {

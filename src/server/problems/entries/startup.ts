@@ -2,8 +2,8 @@ import { CANNOT_CONNECT, type Entries, type OwnEntry, UNAFFECTED } from '../prob
 
 const REPLACE = 'docs/operating/recovery.md#replace-a-lost-disk';
 const GROW = 'docs/operating/reconfigure.md#grow-a-standalone-server-into-an-ensemble';
-const TAKE_OVER = 'docs/migrating/troubleshooting.md';
-const ZOOKEEPER_RUNS = 'docs/migrating/troubleshooting.md#if-zookeeper-keeps-running';
+const CANCEL = 'docs/migrating/from-zookeeper.md#cancel-a-take-over';
+const ZOOKEEPER_RUNS = 'docs/migrating/from-zookeeper.md#if-zookeeper-keeps-running';
 const INTERRUPTED = 'docs/migrating/go-back.md#if-the-run-is-interrupted';
 const RESTART_TIME = 'docs/internals/server.md#shutdown-and-restart-time';
 const DOES_NOT_START = { severity: 'error', clients: CANNOT_CONNECT } as const;
@@ -45,7 +45,7 @@ export const STARTUP: Entries = {
     steps: [
       'For unreachable voters, check DNS, ports and firewalls.',
       'If the peers differ, make their groups, weights and quorum sizes match too.',
-      'If the initial data cannot be chosen, read the field `reason`. Restore the same backup on every voter, or see the take-over problems.',
+      'If the initial data cannot be chosen, read the field `reason`. After a restore, restore the same backup on every voter. In a take-over, do what the reason says. If the highest epoch lacks the highest zxid, ZooKeeper was stopped while it synchronized: cancel the take-over, let ZooKeeper elect a leader, and take over again.',
     ],
     causes:
       "Bootstrap needs all voters, and their configuration files must describe the same ensemble. If the ensemble is to start from existing data (a take-over of ZooKeeper's data, an import or a restore), that data may be missing, or differ between voters.",
@@ -57,7 +57,7 @@ export const STARTUP: Entries = {
     see: [
       'docs/reference/deployment.md#bootstrap-an-ensemble',
       'docs/operating/backup.md#restore-a-backup',
-      TAKE_OVER,
+      CANCEL,
     ],
   },
   'awaiting-admission': {
@@ -263,6 +263,36 @@ export const MIGRATION: Entries = {
     logs: ['hand-back: cannot install the export'],
     see: ['docs/migrating/import-and-export.md#quoll-install-export'],
   } satisfies OwnEntry,
+  'zookeeper-running': {
+    ...DOES_NOT_START,
+    title: 'ZooKeeper still runs on these directories',
+    steps: [
+      'Stop ZooKeeper, or use `--preload`. If the message names a file, `fuser -v FILE` on the host shows which process has it open.',
+      'A preloaded server that waits after `quoll cutover` needs no action, and takes over when ZooKeeper stops.',
+    ],
+    causes: "Another process listens on the client port, or has ZooKeeper's log open.",
+    logs: ['ZooKeeper seems to be running', "waiting for another process to close ZooKeeper's log"],
+    see: [ZOOKEEPER_RUNS],
+  } satisfies OwnEntry,
+  'take-over-refused': {
+    ...DOES_NOT_START,
+    title: "the server cannot take over ZooKeeper's files",
+    steps: [
+      "If the transaction log is missing, check `dataLogDir` and its mount. ZooKeeper's container image keeps the log in a separate volume, `/datalog`.",
+      'If the take-over would fail, start ZooKeeper again, and fix the certificates or credentials that the message names.',
+      'If a minority of the voters has a corrupt file or a digest mismatch, move their `version-2` directories away and start Quoll again. They then fetch the data from the others.',
+      'If a standalone server or every voter has a digest mismatch, of which ZooKeeper only warns, accept the data with `--ignore-digest` in the preflight and the take-over.',
+      "If another server already belongs to an ensemble, the take-over was completed without this server's data. Check its last writes with `quoll log`, and move its `version-2` directories away, so that it can join.",
+      'If the server has found both Quoll data and unfenced files, ZooKeeper may have run after Quoll. Compare both as the message says, and move the outdated data away.',
+    ],
+    causes: "ZooKeeper's files are incomplete or outdated, or a handshake fails.",
+    logs: [
+      "ZooKeeper's transaction log is missing",
+      'the take-over would fail',
+      'found both Quoll data and unfenced ZooKeeper files',
+    ],
+    see: [CANCEL, 'docs/migrating/import-and-export.md#verification-and-errors'],
+  } satisfies OwnEntry,
   'zookeeper-has-run': {
     steps: [
       "Run the `quoll log` command that the error message gives, to list the writes in ZooKeeper's log. Then find the voter that has logged `creating the ensemble`, and note the `zxid` in that message. Quoll already has the writes up to that zxid. Quoll lacks the later writes, so repeat on Quoll any of them that you need.",
@@ -315,12 +345,13 @@ export const MIGRATION: Entries = {
     severity: 'warning',
     title: 'there is no ZooKeeper data to take over',
     steps: [
-      'No action is needed if the peers have data. Otherwise correct `dataDir` or its mount. For a first installation only, set `quoll.firstInstall=true`.',
+      "A voter needs no action if its peers have data, because it joins them. Otherwise correct `dataDir` or its mount. The server names any files of ZooKeeper that it finds nearby. Bitnami's volumes have them in `data/version-2`, so set `dataDir` to that `data`.",
+      'To start an empty ensemble, leave out `quoll.takeOver`, or set `quoll.firstInstall=true` on every server for the first start only. A server ignores that key if it finds such files up to three levels below its directories.',
     ],
-    clients: 'They wait until a peer has data. A first installation starts with an empty tree.',
+    clients:
+      'They wait until a peer has data. A standalone server exits with code 3. A first installation starts with an empty tree.',
     causes: '`quoll.takeOver` is set, but `dataDir` and `dataLogDir` hold no ZooKeeper data.',
     logs: ['take-over: no ZooKeeper data found'],
-    see: ['docs/migrating/troubleshooting.md#if-there-is-no-zookeeper-data'],
   } satisfies OwnEntry,
   'take-over-warning': {
     severity: 'warning',
@@ -333,7 +364,7 @@ export const MIGRATION: Entries = {
       'take-over warning',
       "backups of ZooKeeper's files will contain no writes after the take-over",
     ],
-    see: ['docs/migrating/from-zookeeper.md#after-a-take-over', TAKE_OVER],
+    see: ['docs/migrating/from-zookeeper.md#after-a-take-over'],
   } satisfies OwnEntry,
   'preload-incomplete': {
     severity: 'warning',

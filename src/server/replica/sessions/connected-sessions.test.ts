@@ -26,6 +26,7 @@ it.each([
     sink,
     0,
     new SessionLeases(1_000, 100),
+    { take: () => true },
   );
   const client = { opening: 0, isInputEnded, onDetached: () => done.push('close') };
   const request = { timeoutMs: 6_000, passwordHash: new Uint8Array(32), askedMs: 0 };

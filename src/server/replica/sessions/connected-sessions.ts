@@ -9,6 +9,7 @@ import { CommandKind } from '../../../core/state/command.ts';
 import { type ApplyOutcome, ApplyVerdict } from '../../../core/state/outcome.ts';
 import type { State } from '../../../core/state/state.ts';
 import { type AttachedClient, SessionAttachment } from './attachment.ts';
+import type { OpeningPace } from './opening-pace.ts';
 import {
   DERIVED_PASSWORD_MARKER,
   isPasswordOf,
@@ -47,6 +48,7 @@ export class ConnectedSessions {
   private readonly state: State;
   private readonly ids: SessionIdGenerator;
   private readonly sink: OpeningSink;
+  private readonly pace: Pick<OpeningPace, 'take'>;
   private readonly attachments = new PairMap<SessionAttachment>();
   /** The sessions that are being opened or attached, by the sequence number of their command. */
   private readonly openings = new Map<number, Opening>();
@@ -68,7 +70,9 @@ export class ConnectedSessions {
     sink: OpeningSink,
     firstNumber: number,
     leases: SessionLeases<SessionAttachment>,
+    pace: Pick<OpeningPace, 'take'>,
   ) {
+    this.pace = pace;
     this.leases = leases;
     this.state = state;
     this.ids = ids;
@@ -255,12 +259,16 @@ export class ConnectedSessions {
     this.sendWaiting(opening.askedMs);
   }
 
-  private sendWaiting(nowMs: number): void {
+  /** Submits the openings that wait, as far as the limits allow. */
+  sendWaiting(nowMs: number): void {
     for (const [number, send] of this.unsent) {
       if (!this.hasLeader || this.inFlight.size >= OPENINGS_IN_FLIGHT_MAX) return;
-      // The leader cannot start its timer before the command is sent, however long it waited.
       const opening = this.openings.get(number);
-      if (opening !== undefined) opening.askedMs = nowMs;
+      if (opening !== undefined) {
+        if (!this.pace.take(nowMs - opening.askedMs, opening.timeoutMs)) return;
+        // The leader cannot start its timer before the command is sent, however long it waited.
+        opening.askedMs = nowMs;
+      }
       this.unsent.delete(number);
       this.inFlight.add(number);
       send();

@@ -56,7 +56,7 @@ export class WatchManager {
   matchesPerTurn: number;
   fewWatchers: number;
   /** True from when `match` returns false until `resume` returns true. */
-  private isPaused = false;
+  isPaused = false;
   private backlogBytesMax = Number.POSITIVE_INFINITY;
   private readonly options: WatchManagerOptions;
   private readonly backlog: WatchEventBacklog;

@@ -19,8 +19,9 @@ import type { MissingFiles } from '../../storage/deleted-files/missing-file-rest
 import type { StoredReplica } from './corruption.ts';
 import type { LastSnapshotSaver } from './last-snapshot-saver.ts';
 
-/** The time between checks. Each takes about thirty file system calls. */
 const CHECK_MS = 5_000;
+/** An inspection takes about thirty file system calls, so unchanged directories get one seldom. */
+const CHECKS_PER_INSPECTION = 12;
 /** Between the steps of a repair. An `rm -r` in progress ends before the first one. */
 const REPAIR_STEP_MS = 200;
 const FILES_LOGGED_MAX = 8;
@@ -49,6 +50,9 @@ export class DeletedFileMonitor {
   private isPausing = false;
   private checking: Promise<void> = Promise.resolve();
   private isChecking = false;
+  /** See `MissingFileRestorer.version`, and the checks in a row that have found it unchanged. */
+  private version: string | null = null;
+  private unchangedChecks = 0;
   private task: PeriodicTask | null = null;
   private isStopped = false;
 
@@ -105,7 +109,7 @@ export class DeletedFileMonitor {
   startCheck(): void {
     if (this.isStopped || this.isChecking) return;
     this.isChecking = true;
-    this.checking = this.check(false).then(() => {
+    this.checking = this.checkIfChanged().then(() => {
       this.isChecking = false;
       const isRepairing =
         (this.missing !== null || this.options.replica.writes.isSuspended) &&
@@ -113,6 +117,19 @@ export class DeletedFileMonitor {
         !this.hasFailed;
       this.task?.sleep(isRepairing ? REPAIR_STEP_MS : CHECK_MS);
     });
+  }
+
+  private async checkIfChanged(): Promise<void> {
+    const { storage, replica } = this.options;
+    const hasFault =
+      this.missing !== null || !this.isWritable || this.hasFailed || replica.writes.isSuspended;
+    const version = hasFault ? null : await storage.neededFiles.version();
+    this.unchangedChecks =
+      version !== null && version === this.version ? this.unchangedChecks + 1 : 0;
+    this.version = version;
+    // Twice after a change, because another one in the same instant leaves the version as it is.
+    if (this.unchangedChecks === 0 || this.unchangedChecks % CHECKS_PER_INSPECTION === 1)
+      await this.check(false);
   }
 
   private async check(isLast: boolean): Promise<void> {
@@ -185,6 +202,7 @@ export class DeletedFileMonitor {
     this.missing = { ...found, needsSnapshot };
     if (!isNew) return false;
     this.hasRequested = false;
+    schedulerOf(this.options.clock).noteChange();
     const files = found.paths.slice(0, FILES_LOGGED_MAX);
     const { logger, lastSnapshot } = this.options;
     if (found.isDetached) logger.error({ files, advice: lastSnapshot.condition.advice }, DETACHED);

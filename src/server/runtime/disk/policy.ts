@@ -150,7 +150,13 @@ export class DiskFaultPolicy {
     return this.detachedChecks >= DETACHED_CHECKS_BEFORE_DISCONNECT;
   }
 
-  /** Call every 100 ms on a server that has peers to fail over to. */
+  /** The last check has found no fault. */
+  get isCalm(): boolean {
+    const checks = this.stalledChecks + this.heldUpChecks + this.fullChecks;
+    return checks === 0 && !this.isQuorumFull && !this.options.isDetached();
+  }
+
+  /** Call on a server that has peers to fail over to, and every 100 ms unless it `isCalm`. */
   check(): void {
     const { logger, replica, hasDiskSpace } = this.options;
     this.checkQuorum();

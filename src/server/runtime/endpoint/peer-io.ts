@@ -1,5 +1,6 @@
 import type { Network } from '../../../common/io/network.ts';
 import type { Scope } from '../../../common/io/scope.ts';
+import type { KeyRing } from '../../cluster/security/key-ring.ts';
 import { PeerSecurity } from '../../cluster/security/peer-security.ts';
 import { AuthFailureTracker } from '../../cluster/transport/auth-failure-tracker.ts';
 import { EncryptedNetwork } from '../../cluster/transport/encrypted-network.ts';
@@ -19,13 +20,16 @@ type PeerNetworkIo = Pick<
   Pick<StartupResults, 'keyFile' | 'peerSecurity' | 'guardListeners'>;
 
 /** Adds TLS and SASL between servers, if they are configured. */
-export function withPeerSecurity(config: ServerConfig, io: Io, scope: Scope): Io {
+export function withPeerSecurity(config: ServerConfig, io: Io, scope: Scope, ring?: KeyRing): Io {
   if (config.quorumTls === null && config.quorumAuth === null) return io;
   const { security, ciphers } = io;
   if (security === undefined || ciphers === undefined) {
     throw new Error('quorum TLS and SASL are not available in this process');
   }
-  return { ...io, peerSecurity: new PeerSecurity(config, { ...io, security, ciphers }, scope) };
+  return {
+    ...io,
+    peerSecurity: new PeerSecurity(config, { ...io, security, ciphers }, scope, ring),
+  };
 }
 
 /** The I/O for peer connections, which are encrypted if the servers share a key. */

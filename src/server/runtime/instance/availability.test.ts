@@ -208,6 +208,19 @@ it('a loss of contact counts from the first unconfirmed report, until a confirma
   expect(pass(1_000, false, null)).toBe(1_000);
 });
 
+it.each([0, 100, 200, 300, 400])('a rest hides no part of a loss of contact (%i ms)', (phaseMs) => {
+  const replica = { isLeading: false, heldUpMs: 0, unansweredMs: 0, reachesLeader: true };
+  const { role, clock } = roleOf(replica);
+  clock.advance(10_000 + phaseMs);
+  const lastContactAtMs = clock.monotonicMs();
+  // The leader is still heard, so nothing ends a rest.
+  for (let ms = 100; ms <= 3_000; ms += 100) {
+    Object.assign(replica, { unansweredMs: ms, reachesLeader: ms < 2_000 });
+    clock.advance(100);
+  }
+  expect(role.isolation).toMatchObject({ isolatedMs: 3_000, lastContactAtMs });
+});
+
 it('a server whose disk hangs drops all clients, also if the leader is unreachable', () => {
   const { clock, dropped } = roleOf({ isLeading: false, heldUpMs: 1_100, reachesLeader: false });
   clock.advance(5_000);

@@ -12,7 +12,7 @@
 import type { Clock } from '../../../common/io/clock.ts';
 import type { Logger } from '../../../common/io/logger.ts';
 import { checksIn, SCHEDULE } from '../../../common/io/schedule.ts';
-import { startTask } from '../../../common/io/scheduler.ts';
+import { schedulerOf, startTask } from '../../../common/io/scheduler.ts';
 import type { Isolation } from '../../../core/liveness/leaderless.ts';
 import { compareBallots, sameBallot } from '../../../core/paxos/ballot.ts';
 import { isVoterIn } from '../../../core/paxos/configuration.ts';
@@ -105,6 +105,8 @@ export class EnsembleAvailability implements Availability {
   /** See `Isolation`. */
   private isolatedMs = 0;
   private lastContactAtMs = 0;
+  /** At the last check it was in contact, and the leader had confirmed a session report. */
+  private isConfirmed = false;
   private hasLoggedDrop = false;
 
   constructor(options: AvailabilityOptions) {
@@ -202,18 +204,40 @@ export class EnsembleAvailability implements Availability {
   }
 
   start(drop: Drop, service: () => ServiceState): () => void {
-    return startTask(this.options.clock, 'availability', () => {
+    const task = schedulerOf(this.options.clock).start('availability', () => {
+      const skipped = task.takeSkipped();
+      this.countRest(skipped * CHECK_INTERVAL_MS);
       this.checkLeader(drop);
       this.options.disk.check();
       this.checkLeaderReachable();
       this.checkIsolation(drop);
       if (this.options.replica.areWritesBlocked) this.dropWriters(drop);
       this.checkLag();
-      if (!this.mayRefuseClients && ++this.checks % CHECKS_PER_SERVICE_STATE !== 0) return;
-      const refusesClients = disconnectsAtOnce(service());
-      if (refusesClients && !this.refusing) drop('all');
-      this.refusing = refusesClients;
+      this.checks += 1 + skipped;
+      if (this.mayRefuseClients || this.checks >= CHECKS_PER_SERVICE_STATE) {
+        this.checks = 0;
+        const refusesClients = disconnectsAtOnce(service());
+        if (refusesClients && !this.refusing) drop('all');
+        this.refusing = refusesClients;
+      }
+      if (this.isCalm) task.rest();
     });
+    return task.stop;
+  }
+
+  /** No check is timing a fault. A dynamic observer's loss of contact would not end a rest. */
+  private get isCalm(): boolean {
+    const { isDynamic, disk, replica } = this.options;
+    if (isDynamic || !this.isInContact || this.mayRefuseClients || !disk.isCalm) return false;
+    // An overdue confirmation may be the start of a loss of contact.
+    if (this.isConfirmed && this.isolatedMs > CHECK_INTERVAL_MS) return false;
+    return replica.liveness.lag.lagMs === 0 && !this.lag.isBehind;
+  }
+
+  /** The skipped checks would have found the same as the one before them. */
+  private countRest(restedMs: number): void {
+    if (this.isConfirmed) this.lastContactAtMs += restedMs;
+    else this.isolatedMs += restedMs;
   }
 
   /** The inputs by which the service state disconnects clients, which are much cheaper than it. */
@@ -265,6 +289,7 @@ export class EnsembleAvailability implements Availability {
     const { isInContact } = this;
     const nowMs = clock.monotonicMs();
     const unansweredMs = replica.leases.reports.unansweredMs(nowMs);
+    this.isConfirmed = isInContact && unansweredMs !== null;
     if (isInContact && unansweredMs !== null) {
       this.isolatedChecks = 0;
       this.isolatedMs = unansweredMs;

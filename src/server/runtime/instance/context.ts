@@ -54,7 +54,7 @@ interface ContextOptions {
 export function createContext(options: ContextOptions): ServerContext {
   const { config, replica, io, changeBuffer, hasDiskSpace, isExhausted } = options;
   const { secrets, localToken = null } = io;
-  const { state } = replica;
+  const { state, clock, turn } = replica;
   const { thresholdBytes } = config.largeRequest;
   const memory = memoryBudget(io.memory);
   refuseMissingHash(config.digestAlg, secrets);
@@ -87,13 +87,12 @@ export function createContext(options: ContextOptions): ServerContext {
     sendQueue: new SendQueue(replica.turn),
     childLists: new ChildListCache(state, memory.childListBytes, io.cachedChildrenMin),
     restores: new SlicedWorkQueue(replica.slices),
+    handshakes: new SlicedWorkQueue(replica.slices),
     largeReads: new LargeReadScheduler(replica, memory),
     pool: new OutputPool(memory.unreadBytes),
     replyMemory: new ReplyMemory(replica, config.maxUnreadBytes ?? memory.unreadBytes),
     audit: io.audit ?? null,
-    subscriptions: changeBuffer
-      ? new Subscriptions(changeBuffer, replica.clock, replica.turn)
-      : null,
+    subscriptions: changeBuffer ? new Subscriptions(changeBuffer, clock, turn) : null,
     onRequest: null,
     readSampler: null,
     pollPolicy: options.pollPolicy,

@@ -53,7 +53,7 @@ export interface Connected extends LogSharing {
   /** Null on a dynamic observer too. */
   readonly member: MemberPeers | null;
   /** Null unless the server has a server line. */
-  readonly lineage: Pick<LineageDriver, 'refusesClients'> | null;
+  readonly lineage: Pick<LineageDriver, 'refusesClients' | 'mayDepart'> | null;
 }
 
 /** What the catch-up and the admission ask of the instance. */

@@ -8,6 +8,7 @@ import type { Connected } from './peering.ts';
 import type { ReplicaCore } from './replica-core.ts';
 
 const SERVING_POLL_MS = 1;
+const RESOLVE_POLL_MS = 50;
 
 export interface InstanceHost {
   readonly onFatal: (error: Error) => void;
@@ -83,6 +84,9 @@ export class ReplicaInstance {
   startOver(request: StartOverRequest | SnapshotInstall): Promise<void> {
     if (!this.mayRestart())
       return Promise.reject(new Error('the server is stopping or restarting'));
+    // `quoll resolve` ends within seconds. A refusal would waste the transfer of the snapshot.
+    if ('install' in request && this.connected.lineage?.mayDepart === false)
+      return sleep(this.core.options.io.clock, RESOLVE_POLL_MS).then(() => this.startOver(request));
     this.phase = 'restarting';
     this.core.options.status.enter('install' in request ? 'installing-snapshot' : 'starting');
     return this.host.onStartOver(request, this.stopForRestart());

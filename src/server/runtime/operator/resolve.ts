@@ -21,6 +21,8 @@ export async function resolve(
   if (keep === undefined)
     throw new CommandRefusedError(`keep must be one of ${KEEP_CHOICES.join(', ')}`);
   await lineage.ask();
+  // The server has started over, and its next lineage would know nothing of the choice.
+  if (lineage.self.peerPoll.isStopped) throw new CommandRefusedError(CHANGED);
   const { neighbors } = lineage;
   const { conflict } = lineage.plan;
   if (conflict === null) throw new CommandRefusedError('this server knows of no second ensemble');

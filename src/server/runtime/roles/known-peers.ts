@@ -112,7 +112,8 @@ export class KnownPeers implements CallerChecks {
    * Only the files make it count.
    */
   seenAt({ serverId, addresses, identity }: PeerAddress): Peer[] {
-    const row = identity === null ? undefined : this.options.gossip?.driver?.find(hexOf(identity));
+    const row =
+      identity === null ? undefined : this.options.gossip?.driver?.gossip.find(hexOf(identity));
     const seen = parseAddress(row?.meta.bulkAddress ?? '');
     const line = parseServerLine(this.connected.get(serverId)?.line ?? '');
     return distinct([

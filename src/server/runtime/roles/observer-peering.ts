@@ -136,7 +136,7 @@ export class ObserverPeering implements Peering {
           return peering.hasTree;
         },
         get isReceiving() {
-          return peering.gossip?.driver?.gossip?.isReceiving === true;
+          return peering.gossip?.driver?.gossip.isReceiving === true;
         },
       },
       onLost: () => this.rediscover(),
@@ -288,7 +288,7 @@ export class ObserverPeering implements Peering {
   private neighbours(): readonly PeerAddress[] {
     const { target, options } = this;
     const { secrets } = options.core.options.io;
-    const rows = this.gossip?.driver?.members() ?? [];
+    const rows = this.gossip?.driver?.gossip.rows ?? [];
     const candidates = rows.flatMap(({ id, status, meta }): PeerAddress[] => {
       const address = parseAddress(meta?.bulkAddress ?? '');
       if (status !== 'alive' || meta === null || isRoot(meta) || address === null) return [];

@@ -4,7 +4,7 @@ import { finishSeedStep } from '../../datadir/seed.ts';
 import { finishSettingAside } from '../../datadir/set-aside.ts';
 import type { Io } from '../io.ts';
 import { fenceInstalledExport } from '../seed/refence.ts';
-import type { Carried } from '../startup/carried.ts';
+import type { Carried, RoleMemory } from '../startup/carried.ts';
 import { inspectDirectory } from '../startup/inspect.ts';
 import { Lifetime, type Outcome, type ProcessParts } from '../startup/lifetime.ts';
 import { planStart, type RolePlan } from '../startup/plan.ts';
@@ -25,8 +25,8 @@ export async function startRole(
   process: ProcessParts,
   carried: Carried | null = null,
 ): Promise<Started> {
-  const found = await inspectDirectory(io, config);
-  const plan = planStart(config, found);
+  const found = await inspectDirectory(io, config, carried !== null);
+  const plan = planStart(config, found, carried?.role);
   switch (plan.kind) {
     case 'refuse':
       throw plan.error;
@@ -49,12 +49,16 @@ export async function startRole(
         await life.abandon();
         throw error;
       });
-      if ('carry' in outcome) return { life, ...outcome };
+      if ('carry' in outcome) return { life, carry: () => carriedFrom(life, outcome.carry()) };
       await life.abandon();
       await outcome.change?.();
       return startRole(outcome.next, io, process);
     }
   }
+}
+
+function carriedFrom({ role, io }: Lifetime, memory: RoleMemory | null): Carried | null {
+  return memory && { ...memory, role, keyRing: io.peerSecurity?.ring };
 }
 
 function run(life: Lifetime, role: RolePlan, io: Io): Promise<Outcome> {

@@ -105,10 +105,14 @@ export const NOTHING_FOUND: DirectoryContents = {
   isCancellable: false,
 };
 
-/** Reads the marker files that decide how the server starts. Writes and locks nothing. */
+/**
+ * Reads the marker files that decide how the server starts. Writes and locks nothing. `isRunning`:
+ * the server has installed a snapshot, and no change to ZooKeeper's directories may stop it.
+ */
 export async function inspectDirectory(
   io: InventoryIo & Pick<Platform, 'mounts'>,
   config: ServerConfig,
+  isRunning = false,
 ): Promise<DirectoryContents> {
   const { disk } = io;
   const { dataDir, dataLogDir } = config;
@@ -136,6 +140,8 @@ export async function inspectDirectory(
   if (own.isFormatted && own.seed === null && config.takeOver === 'false') {
     return { ...NOTHING_FOUND, ...own };
   }
+  const zooKeeperEnd = await readFencedEnd(disk, dataDir);
+  if (own.isFormatted && isRunning) return { ...NOTHING_FOUND, ...own, zooKeeperEnd };
   const paths = pathsOf(dataDir, dataLogDir);
   const orphans = own.isFormatted ? [] : await findQuollData(io, paths);
   const inventory = await findZooKeeperData(disk, paths);
@@ -153,7 +159,6 @@ export async function inspectDirectory(
     config.takeOver !== 'false' && hasNoData
       ? await findMisplacedData(disk, [dataDir, dataLogDir])
       : NOTHING_FOUND.misplaced;
-  const zooKeeperEnd = await readFencedEnd(disk, dataDir);
   // Stored by 0.11.0: an installed export of which Quoll's directory has no record.
   const hasUnfencedExport =
     own.isFormatted &&

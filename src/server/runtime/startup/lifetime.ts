@@ -26,7 +26,7 @@ import { LateZooKeeperWriteDetector } from '../seed/late-writes.ts';
 import { takesOver } from '../seed/preflight.ts';
 import { fenceReplacedZooKeeper } from '../seed/refence.ts';
 import { completeTakeOver, takeOver } from '../seed/take-over.ts';
-import type { Carried } from './carried.ts';
+import type { Carried, RoleMemory } from './carried.ts';
 import { historyOf } from './history.ts';
 import { type DirectoryContents, inspectDirectory } from './inspect.ts';
 import { type DataSource, noZooKeeperDataError, type RolePlan, type StartRefusal } from './plan.ts';
@@ -63,7 +63,7 @@ interface Beginning {
 
 /** A procedure ends with a replica that serves, or with the need for another start. */
 export type Outcome =
-  | { readonly carry: () => Carried | null }
+  | { readonly carry: () => RoleMemory | null }
   | { readonly next: ServerConfig; readonly change?: () => Promise<unknown> };
 
 /**
@@ -88,7 +88,7 @@ export class Lifetime {
   offer: Offer | null = null;
   /** Null until the procedure has connected its replica. */
   instance: ReplicaInstance | null = null;
-  private readonly role: RolePlan;
+  readonly role: RolePlan;
   private readonly window: TakeOverCancelWindow;
   private lateWrites: LateZooKeeperWriteDetector | null = null;
 
@@ -105,6 +105,7 @@ export class Lifetime {
       config,
       config.peersOnLoopback ? loopbackOnly(io) : io,
       this.scope,
+      this.carried?.keyRing,
     );
     this.io = { ...peerIo, disk: new DataDirGuardedDisk(io.disk, config.dataDir) };
     this.directory = new DataDirectory(config, this.io);
@@ -195,7 +196,9 @@ export class Lifetime {
     const data = found.isFormatted
       ? await directory.recoverWhenSpace(self, written)
       : await directory.recover(self, clusterId, written);
-    if (this.carried === null) await warnOfStrayData(io, config);
+    // A running server's data is its own, whatever marker files it has lost.
+    if (this.carried !== null && found.isFormatted) return { ...data, plan: { kind: 'resume' } };
+    await warnOfStrayData(io, config);
     const plan = planHistory(config, this.role, found, historyOf(data.storage, data.recovered));
     if (plan.kind === 'refuse') throw plan.error;
     this.enter('bootstrapping');
@@ -246,10 +249,10 @@ export class Lifetime {
     // A take-over's source may hold a second tree.
     this.offer = null;
     void this.starting.end();
-    if (lateWrites === null) return;
-    status.lateWrites = lateWrites;
-    scope.add(() => (status.lateWrites = { isDetected: false }));
-    lateWrites.start(scope, process.closeWith);
+    status.lateWrites = lateWrites ?? { isDetected: false };
+    // The finding stands until the next start has looked again, but the detector must be freed.
+    scope.add(() => (status.lateWrites = { isDetected: status.lateWrites.isDetected }));
+    lateWrites?.start(scope, process.closeWith);
   }
 
   async shutDown(): Promise<void> {

@@ -47,8 +47,15 @@ export type StartPlan =
   | { readonly kind: 'fence-export'; readonly zooKeeper: Required<Directories> }
   | { readonly kind: 'start'; readonly role: RolePlan; readonly source: DataSource };
 
-/** The first decision of a start, from the configuration and the marker files. Pure. */
-export function planStart(config: ServerConfig, found: DirectoryContents): StartPlan {
+/**
+ * The first decision of a start, from the configuration and the marker files. A server that has
+ * installed a snapshot keeps its `runningRole`. Pure.
+ */
+export function planStart(
+  config: ServerConfig,
+  found: DirectoryContents,
+  runningRole?: RolePlan,
+): StartPlan {
   const { dataDir } = config;
   const { missingDirectory, unfinishedCommand, seed } = found;
   if (missingDirectory !== null) return refuse(missingDirectoryError(missingDirectory));
@@ -63,7 +70,7 @@ export function planStart(config: ServerConfig, found: DirectoryContents): Start
   if (orphan !== null) return refuse(orphan);
   const source = planSource(config, found, seed);
   if (source.kind === 'refuse') return source;
-  const role = planRole(config, found);
+  const role = runningRole ?? planRole(config, found);
   if (role.kind === 'refuse') return role;
   const lost = role.kind === 'standalone' ? lostDataError(dataDir, source, found) : undefined;
   if (lost !== undefined && config.archive?.restoresAtBootstrap !== true) return refuse(lost);

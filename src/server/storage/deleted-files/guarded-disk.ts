@@ -67,6 +67,10 @@ export abstract class GuardedDisk implements Disk {
     return this.unguarded.idOf(path);
   }
 
+  versionOf(directory: string): Promise<string | null> {
+    return this.unguarded.versionOf(directory);
+  }
+
   isWritable(path: string): Promise<boolean> {
     return this.unguarded.isWritable(path);
   }

@@ -153,20 +153,43 @@ export class MissingFileRestorer {
     }
   }
 
-  /** The directories in which storage creates files, and the files that a start opens to write. */
+  /**
+   * Changes whenever `inspect` or `findUnwritable` may find something new, and costs far less than
+   * they do. Null if that is not known.
+   */
+  async version(): Promise<string | null> {
+    const { disk, paths, locks, reserve } = this.parts;
+    // A shared volume caches the times of directories. It can also hang in every call, and these
+    // would take all threads of the pool. A local one answers them from memory.
+    if (reserve.mayBeOwed || locks.some(({ lease }) => lease !== undefined)) return null;
+    const { dataDir, own, logParent, log, snapshots } = paths;
+    const directories = [...new Set([dataDir, own, logParent, log, snapshots])];
+    // All at once, because each call by itself would wake two threads.
+    const calls = [
+      ...directories.map((directory) => disk.versionOf(directory)),
+      ...this.writablePaths.map((path) => disk.isWritable(path)),
+    ];
+    const results = await Promise.all(calls.map((call) => call.catch(() => null)));
+    return results.every(Boolean) ? results.join() : null;
+  }
+
   async findUnwritable(): Promise<string[]> {
-    const { disk, paths } = this.parts;
-    const { own, logParent, log, snapshots } = paths;
+    const unwritable: string[] = [];
+    for (const path of this.writablePaths) {
+      if (!(await this.parts.disk.isWritable(path))) unwritable.push(path);
+    }
+    return unwritable;
+  }
+
+  /** The directories in which storage creates files, and the files that a start opens to write. */
+  private get writablePaths(): string[] {
+    const { own, logParent, log, snapshots } = this.parts.paths;
     const superblocks = Array.from(
       { length: SUPERBLOCK_COPIES },
       (_, copy) => `${own}/${superblockName(copy)}`,
     );
     const segments = this.log.openSegments.map(({ file }) => file.path);
-    const unwritable: string[] = [];
-    for (const path of new Set([own, logParent, log, snapshots, ...superblocks, ...segments])) {
-      if (!(await disk.isWritable(path))) unwritable.push(path);
-    }
-    return unwritable;
+    return [...new Set([own, logParent, log, snapshots, ...superblocks, ...segments])];
   }
 
   /**

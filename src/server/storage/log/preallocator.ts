@@ -10,7 +10,7 @@ import { assert } from '../../../common/base/assert.ts';
 import type { Checksums } from '../../../common/io/checksums.ts';
 import type { Clock } from '../../../common/io/clock.ts';
 import { type Disk, type DiskFile, isDiskError } from '../../../common/io/disk.ts';
-import { startTask } from '../../../common/io/scheduler.ts';
+import { schedulerOf, startTask } from '../../../common/io/scheduler.ts';
 import type { MissingDirectoryWaiter } from '../deleted-files/missing-directory-waiter.ts';
 import { writeAll, ZEROS } from '../files.ts';
 import type { DiskSpaceReserve } from '../space/reserve.ts';
@@ -294,6 +294,7 @@ export class SegmentPreallocator {
 
   private setDiskSpace(hasDiskSpace: boolean): void {
     if (!hasDiskSpace && !this.closed) {
+      schedulerOf(this.options.clock).noteChange();
       this.stopRetrying ??= startTask(this.options.clock, 'fullDisk', () => this.retry());
     } else {
       this.stopRetrying?.();

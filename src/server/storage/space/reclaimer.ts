@@ -101,6 +101,10 @@ export class ReclaimingDisk implements Disk {
     return this.disk.idOf(path);
   }
 
+  versionOf(directory: string): Promise<string | null> {
+    return this.disk.versionOf(directory);
+  }
+
   isWritable(path: string): Promise<boolean> {
     return this.disk.isWritable(path);
   }

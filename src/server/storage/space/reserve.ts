@@ -22,6 +22,8 @@ export class DiskSpaceReserve {
   private isReleased = false;
   /** Its space has been freed or written to since the last `isOwed`. */
   private isInUse = false;
+  /** The last `isOwed` has found every file. */
+  private wasFound = false;
   /** `restore` has failed, and the file has not been created since. */
   private hasFailedToRestore = false;
   /** The latest creation or deletion of the file. They run one at a time. */
@@ -43,19 +45,25 @@ export class DiskSpaceReserve {
     return (await listIfThere(this.disk, directory)).includes(NAME);
   }
 
+  /** `isOwed` may become true although no file is deleted. */
+  get mayBeOwed(): boolean {
+    return this.bytes > 0 && !this.wasFound;
+  }
+
   /**
    * True if the file is missing and fits. Call it periodically: it is false while a snapshot, for
    * example, is being written in the file's space.
    */
   async isOwed(): Promise<boolean> {
     const { isInUse } = this;
-    this.isInUse = false;
+    this.isInUse = this.wasFound = false;
     if (this.bytes === 0 || isInUse || this.hasFailedToRestore) return false;
     const freeBytes: number[] = [];
     for (const directory of this.directories) {
       if ((await this.disk.idOf(`${directory}/${NAME}`)) === null)
         freeBytes.push((await this.disk.space(directory)).freeBytes);
     }
+    this.wasFound = freeBytes.length === 0;
     // An attempt that fails fills the volume meanwhile. The files may share a volume.
     return freeBytes.length > 0 && Math.min(...freeBytes) > freeBytes.length * this.bytes;
   }
