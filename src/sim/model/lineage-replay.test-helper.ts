@@ -71,7 +71,7 @@ class LineageReplay {
     elect: () => this.elect(),
     follow: (server) => this.servers[server].lineage?.localHistory.noteLeader(),
     depose: () => {
-      this.old.hasLeader = false;
+      this.setLeader(false);
       this.clock.advance(ELECTION_MS);
     },
     wait: () => this.clock.advance(OUTAGE_MS),
@@ -140,7 +140,12 @@ class LineageReplay {
   /** Waits for all work that needs no time, and ends a leadership that has lost its quorum. */
   private async drain(): Promise<void> {
     await nextTurn();
-    if (!this.areSiblings) this.old.hasLeader &&= this.voters().length >= 2;
+    if (!this.areSiblings) this.setLeader(this.old.hasLeader && this.voters().length >= 2);
+  }
+
+  private setLeader(hasLeader: boolean): void {
+    if (this.old.hasLeader && !hasLeader) this.old.lookingSinceMs = this.clock.monotonicMs();
+    this.old.hasLeader = hasLeader;
   }
 
   /** The restart ends a leadership that needs this server, as in the model. */
@@ -168,7 +173,7 @@ class LineageReplay {
 
   private async elect(): Promise<void> {
     for (const { lineage } of this.running(this.old)) await lineage.ask();
-    this.old.hasLeader = this.voters().length >= 2;
+    this.setLeader(this.voters().length >= 2);
   }
 
   private form(): void {

@@ -34,6 +34,8 @@ export interface Ensemble {
   readonly clusterId: Uint8Array;
   readonly ancestors: readonly Ancestor[];
   hasLeader: boolean;
+  /** When it last lost a leader. */
+  lookingSinceMs?: number;
   hasFormed: boolean;
   voters: number;
   hasQuorum(): boolean;
@@ -173,7 +175,7 @@ export class LineageServer {
     const readLog = async (slot: number): Promise<Entry[]> => log.slice(slot - 1);
     const admissionStatus = { conflicts: [], trustsLog: false };
     const peering = { admissionStatus, configuredOthers: () => [], isMember: () => false };
-    const replica = { paxos: { status }, state, stats: { lookingSinceMs: null } };
+    const replica = { paxos: { status }, state, stats: ensemble };
     return {
       replica: withGetters(replica, { hasLeader: () => ensemble.hasLeader }),
       storage: { log: withGetters({}, { tail: () => log.at(-1) }), readLog },
