@@ -552,6 +552,10 @@ export class Connection implements StreamHandler, Caller, ReplyOwner, ReplyHolde
     drainPending(this, this.frames.reader, this.context.replica.turn.nowMs);
   }
 
+  get receivedMs(): number {
+    return this.frames.receivedMs;
+  }
+
   checkProgress(): boolean {
     const hasRead = this.output.checkProgress();
     if (hasRead) this.recordProgress();

@@ -8,6 +8,8 @@ export type DropCause = 'stalled' | 'outgrown' | 'behind';
 
 /** The connection behind a `ReplyAccount`. */
 export interface ReplyHolder {
+  /** When the client's latest input arrived. */
+  readonly receivedMs: number;
   /** Runs the reads that wait for memory. */
   resumeReads(): void;
   /** While the socket is full: whether the client has taken any byte since the last call. */

@@ -74,10 +74,30 @@ describe('stalled clients that have filled the memory', () => {
     expect(errorsOf(peer)).toEqual([Err.ok]);
   });
 
-  it('do not delay a smaller read at all', () => {
+  it('delay no further read of the same size once the first of them are disconnected', () => {
+    const { server } = start();
+    const stalled = stall(server, 60, read(900), read(900));
+    const peer = server.client(600_000);
+    server.clock.advance(STALL_MS);
+    // The kernel can take a whole reply for a frozen client, whose next read then asks for memory.
+    for (const one of stalled) {
+      one.resumeReading();
+      one.reading = false;
+    }
+    server.clock.settle();
+    for (let count = 1; count < 9; count++) {
+      expect(server.exchange(peer, read(900))).toHaveLength(count);
+      server.clock.advance(1_000);
+    }
+  });
+
+  it('do not delay a smaller read at all, even if more of them keep coming', () => {
     const { server } = start();
     stall(server, 60, read(1_500));
     expect(server.exchange(server.client(), read(100))).toHaveLength(1);
+    server.clock.advance(STALL_MS);
+    stall(server, 10, read(250));
+    expect(server.exchange(server.client(), read(150))).toHaveLength(1);
   });
 
   it('delay no read of a large value, which adds no memory', () => {

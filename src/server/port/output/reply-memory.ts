@@ -53,6 +53,8 @@ export class ReplyMemory implements Flushable {
   private readonly holding = new Set<ReplyAccount>();
   /** Oldest first. */
   private readonly waiting: ReplyAccount[] = [];
+  /** When the first stalled client was closed for the reads that wait; null if none was. */
+  private stallFoundMs: number | null = null;
   private isNewestNext = false;
   private served: ReplyAccount | null = null;
   /** The largest of the accounts' replies; null if it must be found again. */
@@ -98,7 +100,8 @@ export class ReplyMemory implements Flushable {
   admit(account: ReplyAccount, bytes: number): boolean {
     const isNext = this.waiting.length === 0 || this.served === account;
     if (isNext && this.bytes < this.roomBytes) return true;
-    if (this.mayPass(bytes)) {
+    if (this.waiting.length === 0) this.stallFoundMs = null;
+    if (this.mayPass(account, bytes)) {
       if (!account.hasPassed) this.passedBytes += account.copiedBytes;
       account.hasPassed = true;
       return true;
@@ -211,11 +214,17 @@ export class ReplyMemory implements Flushable {
     return this.bytesMax + Math.min(this.passedBytes, this.bytesMax / 4);
   }
 
-  /** On a slow link, large replies can keep their memory for minutes. Far smaller ones pass. */
-  private mayPass(bytes: number): boolean {
+  /**
+   * On a slow link, large replies can keep their memory for minutes, so far smaller ones pass.
+   * After a stall, the waiting clients may all have frozen, so one that has sent anything since
+   * passes too. It leaves half of the room to the smaller reads.
+   */
+  private mayPass({ holder }: ReplyAccount, bytes: number): boolean {
+    const { passedBytes, bytesMax, stallFoundMs } = this;
     const largestBytes = this.largestBytes();
-    if (this.passedBytes + bytes > this.bytesMax / 4) return false;
-    return bytes * PASSING_RATIO <= largestBytes && bytes <= this.spareBytes + largestBytes;
+    if (passedBytes + bytes > bytesMax / 4 || bytes > this.spareBytes + largestBytes) return false;
+    if (bytes * PASSING_RATIO <= largestBytes) return true;
+    return stallFoundMs !== null && holder.receivedMs >= stallFoundMs && passedBytes < bytesMax / 8;
   }
 
   private noteReply(account: ReplyAccount, bytes: number): void {
@@ -258,6 +267,7 @@ export class ReplyMemory implements Flushable {
 
   private drop(account: ReplyAccount): void {
     const cause = account.hasOutgrown ? 'outgrown' : 'behind';
+    if (isStalled(account)) this.stallFoundMs ??= this.clock.monotonicMs();
     account.holder.dropForMemory(isStalled(account) ? 'stalled' : cause);
     if (CHECKS) check(!this.holding.has(account), 'a dropped connection holds no memory');
   }
