@@ -165,7 +165,7 @@ export class Archive {
 
   /**
    * The history from which a command may write: the one with this id, the only one, or the only one
-   * of `cluster`. That a history has replaced another does not count, because a rehearsal that
+   * of `cluster`. That a history has replaced another does not count, because a test restore that
    * begins after a failure looks exactly like the real restore.
    */
   chooseToRestore(id: string | undefined, cluster: string | null): ArchivedHistory {

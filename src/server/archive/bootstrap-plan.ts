@@ -14,7 +14,7 @@ type Candidate = Pick<ArchivedHistory, 'id' | 'ranges' | 'writtenMs'>;
 /** What an empty ensemble finds in its archive. */
 export interface BootstrapFacts<H extends Candidate> {
   /**
-   * Replaced histories count too, because a rehearsal that begins after a failure looks exactly
+   * Replaced histories count too, because a test restore that begins after a failure looks exactly
    * like the real restore.
    */
   readonly candidates: readonly H[];
