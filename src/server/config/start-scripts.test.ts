@@ -112,6 +112,15 @@ it('prints the commands that run the scripts', () => {
   ]);
 });
 
+it('names the directory whose scripts zkServer.sh must run', () => {
+  const loaded = load({
+    file,
+    files: { '/a b/java.env': '. /o' },
+    environment: { ZOOCFGDIR: '/a b' },
+  });
+  expect(messages(loaded, 'error').join()).toContain(`"zkServer.sh --config '/a b'"`);
+});
+
 it('stops an embedded server too', () => {
   const readFile = (path: string) => ({ 'zoo.cfg': file, './java.env': '. /o' })[path] ?? '';
   const surroundings = { file: 'zoo.cfg', readFile, memoryBytes: GIB };

@@ -152,5 +152,7 @@ function shellAdvice({ directory, paths }: Scripts): string {
     `${SOURCED}=true`,
     'set +a',
   ];
-  return `start the server with zkServer.sh, or first run this in bash: ${commands.join('; ')}`;
+  // The caller may be zkServer.sh already, with the path of a file outside its own directory.
+  const start = commandText`zkServer.sh --config ${directory}`;
+  return `start the server with "${start}", or first run this in bash: ${commands.join('; ')}`;
 }
