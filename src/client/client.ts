@@ -36,6 +36,7 @@ import { type CreateOptions, type GetDataOptions, Operations } from './operation
 import { CALL_RULES, checkOptions } from './options.ts';
 import { type PutOptions, put } from './put.ts';
 import { getQuota, type Quota, type QuotaLimits, removeQuota, setQuota } from './quota.ts';
+import { hasRecursiveWatches } from './recursive-watches.ts';
 import { type NodeData, nothing } from './reply.ts';
 import { type FollowOptions, ServerListUpdater } from './server-list-updater.ts';
 import type { CallOptions, SessionDriver } from './session-driver.ts';
@@ -226,6 +227,11 @@ export class Client extends Operations {
   /** Whether the current server has change streams. */
   async supportsChanges(options?: CallOptions): Promise<boolean> {
     return (await probe(this.driver, options)) !== null;
+  }
+
+  /** @internal Whether the current server is known to have them. */
+  hasRecursiveWatches(): Promise<boolean> {
+    return hasRecursiveWatches(this.driver);
   }
 
   /**

@@ -11,10 +11,10 @@ import { TcpProxy } from '../lib/tcp-proxy.mjs';
 import { removeOnSuccess, test } from '../lib/testing.mjs';
 import { pauseMs } from '../lib/waiting.mjs';
 
-/** 3.5 has no persistent watches, and the events of 3.8 have no zxid, so consumers list there. */
+/** 3.5 has no persistent watches, so consumers list there. The events of 3.8 have no zxid. */
 const FOLLOWS_EVENTS = {
   'zookeeper-3.5.10': false,
-  'zookeeper-3.8': false,
+  'zookeeper-3.8': true,
   'zookeeper-3.10.0': true,
 };
 /** The check of the order fails if a session expires by itself, as on a busy machine. */

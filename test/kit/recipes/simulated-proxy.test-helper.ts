@@ -14,6 +14,8 @@ const CLOSED_PORT = 1;
 export class SimulatedProxy implements Pick<Network, 'connect'> {
   /** The host that new connections lead to. */
   host: string;
+  /** Added to the round trip. */
+  delayMs = 0;
   private readonly machine: ClientMachine;
   private readonly handlers = new Map<Stream, StreamHandler>();
   private isRefusing = false;
@@ -80,8 +82,12 @@ export class SimulatedProxy implements Pick<Network, 'connect'> {
   }
 
   private relay(stream: Stream): StreamHandler {
+    const deliver = (bytes: Uint8Array): void => this.handlers.get(stream)?.onData(bytes);
     return {
-      onData: (bytes) => this.handlers.get(stream)?.onData(bytes),
+      onData: (bytes) => {
+        if (this.delayMs === 0) return deliver(bytes);
+        this.machine.clock.after(this.delayMs, deliver.bind(null, bytes.slice()));
+      },
       onDrain: () => this.handlers.get(stream)?.onDrain(),
       onClose: (error) => {
         this.handlers.get(stream)?.onClose(error);

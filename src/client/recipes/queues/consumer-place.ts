@@ -69,6 +69,7 @@ export class ConsumerPlaces {
     const { zk, path, directory } = this;
     const node = { data: zk.processName, ...this.options };
     const creation = createOnce(zk, path, ownName(zk.newId()), node, signal);
+    directory.follow();
     try {
       const created = await unlessAborted(creation, signal);
       await this.list(signal);

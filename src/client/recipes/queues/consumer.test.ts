@@ -80,6 +80,16 @@ describe.each(Object.entries(KINDS))('the consumers of a %s', (_, open) => {
     expect(requests / count).toBeLessThan(7);
   });
 
+  it('need at most seven round trips for a first job, and five after a pause', async () => {
+    for (const item of upTo(2)) await put(item);
+    const far = await scene.cuttable();
+    far.proxy.delayMs = 300;
+    for (const roundTrips of [7, 5]) {
+      await pass(2_000);
+      await (await open(far.zk)[0].take({ timeoutMs: 300 * (roundTrips + 0.5) })).done();
+    }
+  });
+
   it('are not held up by those that have stopped', async () => {
     const options = { sessionTimeoutMs: 40_000 };
     const stopped = await Promise.all(upTo(8).map(() => scene.cuttable(options)));

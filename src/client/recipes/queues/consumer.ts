@@ -184,10 +184,11 @@ export class Consumer {
     if (zk.state !== 'connected') await zk.connected({ signal });
     if (this.place?.stat.ephemeralOwner === zk.sessionId) return this.place;
     const startedAtMs = zk.clock.monotonicMs();
+    directory.follow();
     const place = await this.orMakeRoom(this.places.join(signal), signal);
     if (place === null) return this.join(signal);
-    // Joining takes about four round trips.
-    this.choice.noteRoundTrip((zk.clock.monotonicMs() - startedAtMs) / 4);
+    // Joining takes about three round trips.
+    this.choice.noteRoundTrip((zk.clock.monotonicMs() - startedAtMs) / 3);
     const wasCurrent = directory.isFollowed && !directory.isStale;
     // The first claim must know of every claim that version 0.11.0 made before the place was taken.
     if (!wasCurrent || !(await directory.verify(signal).catch(() => false))) {

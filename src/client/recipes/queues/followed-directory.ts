@@ -4,7 +4,7 @@
  *
  * An ACL can hide events, so `verify` compares the copy with the directory's stat. Its `cversion`
  * counts every creation and deletion of a child. If the copy has had as many events, it has had
- * them all. Before ZooKeeper 3.9 events have no zxid, and a change only makes the copy stale.
+ * them all. ZooKeeper 3.5 has no such watch, and there a change only makes the copy stale.
  */
 
 import { nameOf, parentPath } from '../../../common/base/path.ts';
@@ -34,9 +34,11 @@ export interface Following<N extends Names> {
 
 /** The directory's stat, as the listing and the later events imply it. */
 interface Version {
-  readonly czxid: number;
+  /** Null if the events do not tell it, or if `cversion` may be wrong. `verify` then fails. */
+  czxid: number | null;
   cversion: number;
-  pzxid: number;
+  /** Null after an event without a zxid, as before ZooKeeper 3.9. */
+  pzxid: number | null;
 }
 
 /** Its methods must not overlap. */
@@ -66,14 +68,17 @@ export class FollowedDirectory<N extends Names> {
     return this.watch === null && this.zk.hasSeenEventZxid;
   }
 
+  /** Begins to set the watch, so that a later `list` need not wait for it. It may overlap. */
+  follow(): void {
+    if (this.watch !== null) return;
+    this.isStale = true;
+    this.watch = this.startWatch();
+  }
+
   /** Lists the directory, which it creates if it is missing. */
   async list(signal: AbortSignal): Promise<void> {
-    const { zk } = this;
-    // ZooKeeper 3.5 closes the connection of a client that asks for this watch.
-    if (this.watch === null && (zk.hasSeenEventZxid || (await this.isQuoll(signal)))) {
-      this.watch = this.startWatch();
-    }
-    if (this.watch !== null) await unlessAborted(this.watch, signal);
+    this.follow();
+    await unlessAborted(this.watch as Promise<unknown>, signal);
     const early: WatchEvent[] = [];
     this.early = early;
     this.isStale = false;
@@ -89,6 +94,8 @@ export class FollowedDirectory<N extends Names> {
       this.early = null;
     }
     for (const event of early) this.apply(event);
+    // An event that the listing shows already leaves the names right, but is counted twice.
+    if (early.some(({ zxid }) => zxid === null)) this.version.czxid = null;
   }
 
   /**
@@ -96,9 +103,14 @@ export class FollowedDirectory<N extends Names> {
    * is known if a later event has overtaken the handling of the reply.
    */
   async verify(signal: AbortSignal): Promise<boolean> {
+    const before = this.version.cversion;
     const stat = await this.zk.exists(this.following.path, { signal, ...UNLIMITED });
     const { czxid, cversion, pzxid } = this.version;
-    if (stat !== null && stat.pzxid < pzxid) return false;
+    const mayBeOvertaken =
+      pzxid === null
+        ? stat?.czxid === czxid && cversion !== before && stat.cversion <= cversion
+        : stat !== null && stat.pzxid < pzxid;
+    if (mayBeOvertaken) return false;
     const isSame = stat === null || (stat.czxid === czxid && stat.cversion === cversion);
     if (!isSame || this.names.size !== (stat?.numChildren ?? 0)) this.isStale = true;
     return !this.isStale;
@@ -119,12 +131,6 @@ export class FollowedDirectory<N extends Names> {
     this.following.onChange();
   };
 
-  private async isQuoll(signal: AbortSignal): Promise<boolean> {
-    const isSupported = await this.zk.supportsChanges({ signal, ...UNLIMITED }).catch(() => false);
-    signal.throwIfAborted();
-    return isSupported;
-  }
-
   private async read(signal: AbortSignal): Promise<NodeChildren> {
     const { zk } = this;
     const { path, options, needsChanges } = this.following;
@@ -137,7 +143,7 @@ export class FollowedDirectory<N extends Names> {
     }
   }
 
-  /** Null if the server refuses it. */
+  /** Null if the server lacks or refuses it, or if it is stopped first. */
   private startWatch(): Promise<Watch | null> {
     const onEvent = (event: WatchEvent): void => {
       if (watch !== this.watch) return;
@@ -145,26 +151,34 @@ export class FollowedDirectory<N extends Names> {
       else this.early.push(event);
     };
     const how = { recursive: true, onEvent, ...UNLIMITED };
-    const watch: Promise<Watch | null> = this.zk.watch(this.following.path, how).then(
-      (opened) => {
-        if (watch === this.watch) this.isFollowed = true;
-        return opened;
-      },
-      () => null,
-    );
+    const open = async (isPossible: boolean): Promise<Watch | null> => {
+      if (watch !== this.watch) return null;
+      if (!isPossible) {
+        // An event may yet show that the server has such watches.
+        this.watch = null;
+        return null;
+      }
+      const opened = await this.zk.watch(this.following.path, how);
+      if (watch === this.watch) this.isFollowed = true;
+      return opened;
+    };
+    const watch = this.zk
+      .hasRecursiveWatches()
+      .then(open)
+      .catch(() => null);
     return watch;
   }
 
   private apply({ type, path, zxid }: WatchEvent): void {
     const { following, version } = this;
-    if (type === 'resync' || zxid === null) this.invalidate();
-    else if (this.isStale || (type !== 'created' && type !== 'deleted')) return;
+    const isNew = zxid === null || zxid > this.listedZxid;
+    if (type === 'resync') this.invalidate();
+    else if (this.isStale || !isNew || (type !== 'created' && type !== 'deleted')) return;
     else if (path === following.path) {
       // The server removes an empty container, and the next `put` creates it again.
-      if (zxid <= this.listedZxid) return;
       this.names = following.build([]);
       this.version = { czxid: zxid, cversion: 0, pzxid: zxid };
-    } else if (parentPath(path) === following.path && zxid > this.listedZxid) {
+    } else if (parentPath(path) === following.path) {
       this.names.apply(nameOf(path), type === 'created');
       version.cversion = (version.cversion + 1) | 0;
       version.pzxid = zxid;
