@@ -9,19 +9,29 @@ import type { Data, Lifetime, LiveZnode } from './tree.ts';
 
 export const STAT_BYTES = 68;
 
+/** The views of a buffer, which its znodes share, because making one costs more than a stat. */
+interface Pool {
+  readonly bytes: Uint8Array;
+  readonly view: DataView;
+}
+
+const statReader = new Reader();
+let pool: Pool = { bytes: statReader.bytes, view: statReader.view };
+
 export class PackedZnode implements LiveZnode {
   /** They become each znode's own properties, because a spread would skip those of the class. */
   static readonly #data: PropertyDescriptor = {
     enumerable: true,
     get(this: PackedZnode): Data {
       if (this.#dataBytes < 0) return null;
-      return Buffer.from(this.#buffer, this.#at + STAT_BYTES, this.#dataBytes);
+      return Buffer.from(this.#pool.view.buffer, this.#at + STAT_BYTES, this.#dataBytes);
     },
   };
   static readonly #stat: PropertyDescriptor = {
     enumerable: true,
     get(this: PackedZnode): Stat {
-      return readStat(new Reader(new Uint8Array(this.#buffer, this.#at, STAT_BYTES)));
+      statReader.reset(this.#pool.bytes, this.#pool.view, this.#at, this.#at + STAT_BYTES);
+      return readStat(statReader);
     },
   };
 
@@ -33,7 +43,7 @@ export class PackedZnode implements LiveZnode {
   readonly counter: number;
   declare readonly stat: Stat;
   readonly perms: number | undefined;
-  readonly #buffer: ArrayBuffer;
+  readonly #pool: Pool;
   readonly #at: number;
   /** Negative without data. */
   readonly #dataBytes: number;
@@ -45,7 +55,10 @@ export class PackedZnode implements LiveZnode {
     const bytes = Buffer.allocUnsafe(STAT_BYTES + (data?.length ?? 0));
     bytes.set(encodedStat);
     if (data !== null) bytes.set(data, STAT_BYTES);
-    this.#buffer = bytes.buffer;
+    const { buffer } = bytes;
+    if (pool.view.buffer !== buffer)
+      pool = { bytes: new Uint8Array(buffer), view: new DataView(buffer) };
+    this.#pool = pool;
     this.#at = bytes.byteOffset;
     this.#dataBytes = data?.length ?? -1;
     this.path = znode.path;

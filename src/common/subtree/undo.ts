@@ -147,6 +147,7 @@ async function withWholeGuard(plan: CopyPlan, live: readonly LiveZnode[]): Promi
 function withVersions(znode: EarlierZnode, live: LiveZnode | undefined): Znode {
   const { stat, laterVersion, laterAversion } = znode;
   if (live === undefined && laterVersion === undefined && laterAversion === undefined) return znode;
+  const liveStat = live?.stat;
   const next = (
     own: number,
     later: number | undefined,
@@ -159,14 +160,14 @@ function withVersions(znode: EarlierZnode, live: LiveZnode | undefined): Znode {
     return isRight && now === latest ? now : versionAfter(latest);
   };
   const hasData = live !== undefined && isSameData(live.data, znode.data);
-  const version = next(stat.version, laterVersion, live?.stat.version, hasData);
+  const version = next(stat.version, laterVersion, liveStat?.version, hasData);
   const hasAcl = live !== undefined && !differingFields(live, znode).includes('acl');
   // An interrupted run has left a temporary ACL one version below the right one.
   const isTemporary =
-    laterAversion === undefined && live?.stat.aversion === ((stat.aversion - 1) | 0);
+    laterAversion === undefined && liveStat?.aversion === ((stat.aversion - 1) | 0);
   const aversion = isTemporary
     ? stat.aversion
-    : next(stat.aversion, laterAversion, live?.stat.aversion, hasAcl);
+    : next(stat.aversion, laterAversion, liveStat?.aversion, hasAcl);
   return { ...znode, stat: { ...stat, version, aversion } };
 }
 
@@ -192,7 +193,7 @@ function contradicts(
 ): boolean {
   const isSameTime = then?.stat.ctime === ctime;
   if (isEphemeral) return false;
-  if (explained.has(`${czxid} ${ctime}`)) return false;
+  if (explained.size > 0 && explained.has(`${czxid} ${ctime}`)) return false;
   if (czxid <= zxid) return !isSameTime || then?.czxid !== czxid;
   // An earlier undo has created it again with the same time.
   return ctime < timeMs - SKEW_MS_MAX && !isSameTime;

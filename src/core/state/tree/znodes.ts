@@ -40,6 +40,8 @@ const TTL_TOP_BYTE = 0xff;
 
 /** What can be read of a znode, given its row. */
 export abstract class ZnodeReader {
+  /** A new buffer for each path would cost more than the path. */
+  private readonly pathWriter = new Writer();
   abstract readonly root: Row;
   /** These three are for this folder only. */
   readonly rows: ZnodeRows;
@@ -196,7 +198,8 @@ export abstract class ZnodeReader {
   }
 
   pathString(row: Row): string {
-    const writer = new Writer();
+    const writer = this.pathWriter;
+    writer.clear();
     this.writePath(row, writer);
     return utf8Decode(writer.bytes, 0, writer.at);
   }
