@@ -16,10 +16,7 @@ const comparison = (rows) => ({ columns: PEERS, ratio: ['quoll', 'zookeeper'], r
  */
 export const TABLES = {
   headline: {
-    columns: PEERS,
-    note: headlineNote,
-    namesOnlyVersion: true,
-    rows: {
+    ...comparison({
       'Latency of a single read': 'ensemble/reads-1x1',
       'Latency of a single write': 'ensemble/writes-1x1',
       'Reads by 66 clients, without pipelining': 'ensemble/reads-66x1',
@@ -31,7 +28,9 @@ export const TABLES = {
       'CPU of all three servers without clients': 'everyday/0:0',
       'The same with 60 sessions and 20 requests a second': 'everyday/60:20',
       'Memory of a server with a million znodes, after a load': 'memory/memory.loaded',
-    },
+    }),
+    note: headlineNote,
+    namesOnlyVersion: true,
   },
   standalone: {
     ...comparison({
@@ -154,12 +153,11 @@ export const TABLES = {
     },
   },
   sitesHeadline: {
-    columns: PEERS,
-    namesOnlyVersion: true,
-    rows: {
+    ...comparison({
       [`Latency of a write on a follower, with round trips of ${ROUND_TRIP_MS} ms between the servers`]:
         'sites/write-latency',
-    },
+    }),
+    namesOnlyVersion: true,
   },
   roundTrips: {
     columns: {

@@ -19,7 +19,7 @@ export const heapNote = (results) =>
   `For memory, ZooKeeper has the smallest heap with which it holds the znodes at nearly full speed (${heapMib(results)} MiB). In all other rows, it has ${HEAP_GIB} GiB.`;
 
 export const headlineNote = (results) =>
-  `Each system runs three servers, and fsyncs every write before it replies. Values have 100 bytes unless stated, and single requests go to a follower. A figure is a median, and the range follows where the samples differ widely. CPU time is measured after ${AGE_MINUTES} minutes. ${heapNote(results)}`;
+  `Each system runs three servers, and fsyncs every write before it replies. Values have 100 bytes unless stated, and single requests go to a follower. A figure is a median, and the range follows where the samples differ widely. The ratio is Quoll's figure divided by ZooKeeper's. CPU time is measured after ${AGE_MINUTES} minutes. ${heapNote(results)}`;
 
 export const shaNote = ({ loads }) =>
   loads.machine.hasShaNi
