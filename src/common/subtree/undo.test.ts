@@ -268,6 +268,7 @@ it('finds an old znode that the source lacks, or has from another creation', asy
   expect(await found(withB(() => ({ czxid: czxid + 100 })))).toBe('/r/b');
   expect(await found(withB(() => ({ stat: { ...stat, ctime: stat.ctime + 1 } })))).toBe('/r/b');
   expect(await found({ ...lacking, explained: new Set([`${czxid} ${stat.ctime}`]) })).toBeNull();
+  expect(await found({ ...lacking, explained: new Set([`${czxid} 0`]) })).toBe('/r/b');
   // By its zxid the znode is newer than the source, and leaders' clocks may differ by five minutes.
   const later = (ms: number) => ({ zxid: czxid - 1, timeMs: stat.ctime + ms });
   expect(await found({ ...lacking, ...later(300_000) })).toBeNull();
@@ -300,6 +301,18 @@ it.each(['/r/b', '/r/new'])('writes nothing if %s changes after the plan', async
   }
 });
 
+it('syncs before it looks for changes after the plan, as its server may lag', async () => {
+  const { zk, tree, earlier, plan } = await setUp();
+  await zk.setData('/r/b', 'wrong');
+  const { write } = await plan();
+  let syncs = 0;
+  // The first sync precedes the guards, so it cannot show every change.
+  const sync = async () => void (++syncs > 1 && (await zk.setACL('/r/b', world(31))));
+  await expect(applyUndo(earlier, { ...write, tree: { ...tree, sync } })).rejects.toThrow(
+    'another client changed /r/b',
+  );
+});
+
 it('keeps a change after the plan to a znode that it does not write', async () => {
   const { zk, earlier, plan } = await setUp();
   await zk.setData('/r/b', 'wrong');
@@ -317,6 +330,19 @@ it('plans again if a missing znode appears, and recreates only what it has shown
   await zk.delete('/r/b');
   expect(await applyUndo(earlier, first.write, ONLY_MISSING)).toBe(1);
   expect(await contents(zk, '/r')).toEqual({ '': 'root', '/a': 'theirs', '/a/x': '2' });
+});
+
+it('counts the znodes that an outdated plan has already recreated', async () => {
+  const { zk, earlier } = await setUp();
+  await zk.deleteRecursive('/r/a');
+  await zk.delete('/r/b');
+  const tree = intercepted(treeOf(zk, 120), async (changes) => {
+    const isOutdated = changes.some(({ path }) => path === '/r/b');
+    if (isOutdated && !(await zk.exists('/r/b'))) await zk.create('/r/b', 'theirs');
+  });
+  const first = await checked(earlier, tree, ONLY_MISSING);
+  expect(await applyUndo(earlier, first.write, ONLY_MISSING)).toBe(2);
+  expect(await contents(zk, '/r')).toEqual({ ...DATA, '/b': 'theirs' });
 });
 
 it('does not count the children that raise a counter as recreated znodes', async () => {

@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { NO_PROBE } from './acceptor.ts';
 import { ballot, following, LATEST, leading, PATIENT, Solo } from './solo.test-helper.ts';
 
 /** Skips the ticks that may be skipped, and runs the next one. Returns how many have passed. */
@@ -92,5 +93,27 @@ describe('a leader', () => {
     const start = (): Solo => withOneFollower(leading().propose().acknowledge(2), 40);
     const lagOf = (solo: Solo): number[] => solo.peers.map((id) => solo.progressOf(id).lagTicks);
     expect(lagOf(start().step((paxos) => paxos.skip(4)))).toEqual(lagOf(start().tick(4)));
+  });
+});
+
+describe('a replica that is too busy to tick', () => {
+  const shown = ({ paxos }: Solo) =>
+    paxos.showAlive().map(({ to, message }) => `${message.type} to ${to}`);
+
+  it('repeats its heartbeat if it leads', () => {
+    expect(shown(leading())).toEqual(['heartbeat to 2', 'heartbeat to 3']);
+  });
+
+  it('answers its leader, and confirms no probe', () => {
+    const message = { type: 'heartbeatReply', probe: NO_PROBE };
+    expect(following().paxos.showAlive()).toMatchObject([{ to: 2, message }]);
+  });
+
+  it('is silent without a leader, while it ignores leaders, and as a non-member', () => {
+    const ignoring = following().step((paxos) => paxos.setIgnoresLeaders(true));
+    const outside = new Solo({ isOutside: true }).step((paxos) => paxos.setLeader(2, ballot(1, 2)));
+    const leaderless = following();
+    leaderless.ticksToPreVote();
+    expect([new Solo(), leaderless, ignoring, outside].flatMap(shown)).toEqual([]);
   });
 });

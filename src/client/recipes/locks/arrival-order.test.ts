@@ -15,6 +15,7 @@ import { LeaderLatch } from '../elections/leader-latch.ts';
 import { PriorityQueue } from '../queues/priority-queue.ts';
 import { Queue } from '../queues/queue.ts';
 import { setCounter } from '../sequence.test-helper.ts';
+import { ranksOf } from './arrival-order.ts';
 import { Mutex } from './mutex.ts';
 import { ReadWriteLock } from './read-write-lock.ts';
 import { Semaphore } from './semaphore.ts';
@@ -147,4 +148,11 @@ describe('at the end of the sequence counter', () => {
       await job.done();
     }
   });
+});
+
+it('a number that has wrapped around ranks behind the last unique one', async () => {
+  const names = [LAST - 1, -LAST - 1].map((number) => `lock-${number}`);
+  for (const path of ['/lock', ...names.map((name) => `/lock/${name}`)]) await zk.create(path);
+  const ranks = await ranksOf(zk, '/lock', names, /^lock-(-?\d{10})$/);
+  expect(ranks.get(names[1])).toBeGreaterThan(ranks.get(names[0]));
 });

@@ -73,11 +73,15 @@ describe('a grant that is lost on arrival', () => {
 
   it('fails the call if the client is closing', async () => {
     const zk = await connect();
+    const ids = vi.spyOn(zk, 'newId');
     vi.spyOn(zk, 'sessionSafeMs', 'get').mockImplementationOnce(() => {
       void zk.close();
+      ids.mockClear();
       return 0;
     });
     await expect(new q.Mutex(zk, '/closing').acquire()).rejects.toThrow(q.ClosedError);
+    await zk.close();
+    expect(ids, 'the name of another znode').not.toHaveBeenCalled();
   });
 });
 

@@ -5,6 +5,7 @@ import {
   SimulatedRecipeTestbed,
 } from '../../../../test/kit/recipes/simulated.test-helper.ts';
 import { type Client, type Grant, Mutex, PartitionAssignment } from '../../../entry/client.ts';
+import { SessionGuard } from './session-guard.ts';
 
 let scene: SimulatedRecipeTestbed;
 const it = inSimulatedTime(async () => {
@@ -62,4 +63,31 @@ it('signals a new grant in time if the deadline has come closer, as after a slee
   vi.spyOn(zk, 'sessionSafeMs', 'get').mockImplementation(() => endMs - zk.clock.monotonicMs());
   const grant = await lock(zk, '/b');
   expect(await leftAtSignal(zk, grant)).toBeGreaterThanOrEqual(zk.sessionTimeoutMs / 10 - 1);
+});
+
+it('sets no timer for a grant that is lost on arrival', async () => {
+  const zk = await scene.client();
+  const timers = vi.spyOn(zk.clock, 'after');
+  expect(new SessionGuard(zk, '/a', zk.sessionId + 1n).loss).toBe('its session has ended');
+  expect(timers).not.toHaveBeenCalled();
+});
+
+it('keeps one monitor for the client if a guard is stopped twice', async () => {
+  const zk = await scene.client();
+  const guard = () => new SessionGuard(zk, '/a', zk.sessionId);
+  const first = guard();
+  first.stop();
+  guard();
+  first.stop();
+  const subscriptions = vi.spyOn(zk, 'onClosing');
+  guard();
+  expect(subscriptions).not.toHaveBeenCalled();
+});
+
+it('records the loss of a grant that is given up after the close has ended its session', async () => {
+  const zk = await scene.client();
+  const guard = new SessionGuard(zk, '/a', zk.sessionId);
+  await zk.close();
+  guard.stop();
+  expect(guard.loss).not.toBeNull();
 });

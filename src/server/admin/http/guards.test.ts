@@ -58,14 +58,19 @@ it('takes names only from a certificate that the client port would trust', () =>
   expect(call(lines, REMOTE, names)).toMatchObject({ subject: undefined, uris: [] });
 });
 
-it('accepts only Basic and the schemes of the AdminServer', () => {
+function authOf(authorization: string) {
   const host = { config: configOf(), status: { isPlaintextClosed: () => false } } as HttpHost;
-  const authOf = (authorization: string) =>
-    principalOf(
-      new Request('http://localhost/', { headers: { authorization } }),
-      {} as Stream,
-      host,
-    ).auth;
+  const request = new Request('http://localhost/', { headers: { authorization } });
+  return principalOf(request, {} as Stream, host).auth;
+}
+
+it.each(['utf8', 'latin1'])('reads a password that is sent as %s', (encoding) => {
+  const bytes = Buffer.from('a:é', encoding);
+  for (const header of [`digest ${bytes.toString('latin1')}`, `Basic ${bytes.toString('base64')}`])
+    expect(authOf(header).readings).toContain('a:é');
+});
+
+it('accepts only Basic and the schemes of the AdminServer', () => {
   for (const header of ['digest a:b', `Basic ${btoa('a:b')}`]) {
     expect(authOf(header)).toEqual({ scheme: 'digest', readings: ['a:b'] });
   }

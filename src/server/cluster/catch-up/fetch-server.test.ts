@@ -169,6 +169,21 @@ test('a receiver gets no snapshot from after the last slot that it may have', as
   bench.lastSlot = 5;
   await bench.fetch(3);
   expect([bench.frames, bench.opened]).toEqual([[FrameType.fetchEnd], 0]);
+  const level = new Bench([], 5, 5);
+  level.lastSlot = 5;
+  await level.fetch(3);
+  expect(level.frames).toContain(FrameType.snapshotChunk);
+});
+
+test('a receiver gets no entry after the last slot that it may have', async () => {
+  const sent = async (bench: Bench) => {
+    await bench.fetch(3);
+    return bench.payload.written();
+  };
+  const limited = new Bench([2, 3, 4, 5], 1, 5);
+  limited.lastSlot = 4;
+  expect(await sent(limited)).toEqual(await sent(new Bench([2, 3, 4], 1, 4)));
+  expect(limited.reads).toContain(3);
 });
 
 test('a server that began with a snapshot and knows no anchor sends its ballot ranges', async () => {
