@@ -55,7 +55,7 @@ test('a table has the medians, wide ranges and ratios of the measured rows', () 
       zookeeper: [90_000, 100_000, 110_000],
     }),
     ensemble: resultOf('writes-1x1', 'µs', { quoll: [999.7], zookeeper: [810, 1_234, 1_300] }),
-    failover: resultOf('leader-killed', 'ms', { quoll: [20.4, 53.8, 171], zookeeper: [1_102] }),
+    failover: resultOf('leader-killed', 'ms', { quoll: [20.4, 53.8, 171], zookeeper: [11_029] }),
   };
   const rowsOf = (table) => tableText(table, results).split('\n').slice(2);
   expect(rowsOf(TABLES.standalone)).toEqual([
@@ -63,7 +63,7 @@ test('a table has the medians, wide ranges and ratios of the measured rows', () 
   ]);
   expect(rowsOf(TABLES.headline)).toEqual([
     '| Latency of a single write | 1 ms | 1.2 ms (810 to 1,300 µs) | 0.81× |',
-    '| Pause in writes when the leader is killed | 54 ms (20 to 170 ms) | 1.1 s | 0.05× |',
+    '| Pause in writes when the leader is killed | 54 ms (20 to 170 ms) | 11 s | 0.005× |',
   ]);
 });
 

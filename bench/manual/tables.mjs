@@ -236,6 +236,9 @@ function cell({ samples: sides, unit }, side) {
   return `${valuesText([middle], unit, 2)} (${valuesText([lowest, highest], unit, 2)})`;
 }
 
+/** Two decimals would show a very small ratio as zero. */
+const ratioText = (ratio) => `${ratio < 0.01 ? ratio.toPrecision(1) : formatNumber(ratio)}×`;
+
 /** A row that has not been measured is left out. */
 export function tableText({ columns, ratio, rows, joined, cellOf = cell }, results) {
   const head = ['Case', ...Object.values(columns), ...(ratio ? ['Ratio'] : [])];
@@ -248,7 +251,7 @@ export function tableText({ columns, ratio, rows, joined, cellOf = cell }, resul
     const samples = { ...figure.samples, ...added.samples };
     const cells = Object.keys(columns).map((side) => cellOf({ ...figure, samples }, side));
     const [over, under] = ratio?.map((side) => median(samples[side])) ?? [];
-    lines.push([title, ...cells, ...(ratio ? [`${formatNumber(over / under)}×`] : [])]);
+    lines.push([title, ...cells, ...(ratio ? [ratioText(over / under)] : [])]);
   }
   return lines.map((cells) => `| ${cells.join(' | ')} |`).join('\n');
 }
