@@ -1,12 +1,11 @@
 // Measures figures of the README and the manual, and writes them there. See ../README.md.
-import { createHash } from 'node:crypto';
 import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { projectRoot } from '../../test/lib/builds.mjs';
-import { quollBinary } from '../../test/lib/commands.mjs';
 import { LTS, requireLts } from '../lib/lts.mjs';
 import { busyness, describeHardware, machineFacts } from '../lib/machine.mjs';
+import { digestOfBundles } from '../slow/identity.mjs';
 import { measure } from './measure.mjs';
 import { fill, PAGES, README_PARTS, sectionsOf, whyNotWritten } from './pages.mjs';
 import { PARTS } from './parts.mjs';
@@ -100,7 +99,7 @@ async function main() {
   for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP']) process.on(signal, () => process.exit(130));
   const setup = {
     version: JSON.parse(readFileSync(join(projectRoot, 'package.json'))).version,
-    build: createHash('sha256').update(readFileSync(quollBinary)).digest('hex'),
+    build: digestOfBundles(projectRoot),
     machine: machineFacts(true),
   };
   if (options.fresh) rmSync(directory, { recursive: true, force: true });
