@@ -99,7 +99,7 @@ const LINES = [
   '',
   '### Pauses with many clients',
   '',
-  'A server does the work for many clients in short slices, and answers other requests in between. "Many clients and large trees" in `bench/results.md` shows the remaining waits. Two kinds of work make other clients wait:',
+  'A server does the work for many clients in short slices, and answers other requests in between. `npm run bench:scale` in the repository measures the remaining waits. Two kinds of work make other clients wait:',
   '',
   '- When a session ends, every server deletes all its ephemeral znodes in one step. The pause grows with their number, to about 2 s for 500,000.',
   '- While a server matches a command with the watches that it triggers, the server holds writes, reads that set a watch, and all requests of connections that have watches. It answers other reads, unless they are linearizable. The match takes about a second for each million watches. Heartbeats and replication continue, so the wait normally causes no election. However, once a client that has or sets a watch has waited for a quarter of its session timeout, the server finishes the match without a break. If that remainder takes longer than the election timeout on the leader, the followers may elect another leader. That needs about a million unmatched watches and a session timeout of a few seconds.',
